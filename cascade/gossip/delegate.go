@@ -48,7 +48,7 @@ type entry struct {
 	joined   bool           // memberlist knows it
 	gone     bool           // memberlist has given it up
 	goneAt   time.Time
-	pinged   int64         // time in the newest answer to a ping, ms since 1970
+	pinged   int64         // time in the latest answer to a ping, ms since 1970
 	clock    clock.Sample  // from the latest answer to a ping; zero before the first
 	rtt      time.Duration // smoothed round-trip time of pings; zero before the first answer
 	moved    bool          // its newest record has a new address, and memberlist still has the old one
@@ -358,12 +358,15 @@ func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payl
 		return
 	}
 	at, c, err := parsePing(payload, id, e.key)
-	e.pinged = min(e.pinged, time.Now().UnixMilli()) // a clock that was ahead must not outdate the answers after its correction
-	if err == nil && at >= e.pinged {
+	fresh := err == nil && at > e.pinged
+	if err == nil {
+		e.pinged = at // if the peer's clock was stepped back, its next answer counts again
+	}
+	if fresh {
 		if e.suspect || !g.large() {
 			token(g.changed)
 		}
-		e.pinged, e.member.Coordinate, e.suspect, e.rtt = at, c, false, smoothRTT(e.rtt, rtt)
+		e.member.Coordinate, e.suspect, e.rtt = c, false, smoothRTT(e.rtt, rtt)
 	}
 	if err == nil && !e.edge { // even if it is older than the last one: the peer's clock may have been stepped back
 		e.clock = clock.Measure(time.UnixMilli(at), elapsed, rtt)

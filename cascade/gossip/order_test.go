@@ -119,5 +119,13 @@ func TestPingsCountAfterAClockIsCorrected(t *testing.T) {
 			t.Fatal(err)
 		}
 		until(t, "later answers raise the round-trip time", func() bool { return a.Members()[1].RoundTrip > 40*time.Millisecond })
+		for _, offset := range []time.Duration{-2 * time.Hour, -2*time.Hour + time.Second} {
+			if err := a.ReceiveAck(b.Gossip, offset); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if rtt := a.Members()[1].RoundTrip; rtt != time.Millisecond {
+			t.Errorf("the round-trip time is %v, so the answers of a clock that is behind do not count", rtt)
+		}
 	})
 }

@@ -25,7 +25,7 @@ func (l *List) Observe(now time.Time) []Problem {
 	}
 	for i, p := range all {
 		if i == 0 || all[i-1].Kind != p.Kind {
-			l.last[p.Kind] = Past{p.Kind, p.Text, now.UTC()}
+			l.last[p.Kind] = Past{p.Kind, p.Text, now}
 		}
 	}
 	return all
@@ -38,6 +38,7 @@ func (l *List) Ended(now time.Time, current []Problem) (ended []Past) {
 	for _, kind := range Kinds {
 		p, ok := l.last[kind]
 		if ok && now.Sub(p.Until) < HistoryLength && !slices.ContainsFunc(current, func(c Problem) bool { return c.Kind == kind }) {
+			p.Until = p.Until.UTC()
 			ended = append(ended, p)
 		}
 	}

@@ -79,3 +79,26 @@ func setsField(literal *ast.CompositeLit, field string) bool {
 		return ok && types.ExprString(pair.Key) == field
 	})
 }
+
+// unixNanoAllowed lists the files that may call Time.UnixNano, with the reason.
+var unixNanoAllowed = map[string]string{
+	"cascade/clock/clock.go":                  "compares the time of day with the monotonic clock",
+	"node/feature/playback/quality/roster.go": "makes an identifier",
+}
+
+// Unix times jump when the time of day is stepped, so a node measures durations with Time.Sub.
+func TestDurationsUseTheMonotonicClock(t *testing.T) {
+	files, fset := load(t)
+	for _, f := range files {
+		inNode := hasPrefix(f.dir, "node") || hasPrefix(f.dir, "cascade") || hasPrefix(f.dir, "control")
+		if f.test || !inNode || hasPrefix(f.dir, "node/meshtest") || unixNanoAllowed[filepath.ToSlash(f.name)] != "" {
+			continue
+		}
+		ast.Inspect(f.file, func(n ast.Node) bool {
+			if selector, ok := n.(*ast.SelectorExpr); ok && selector.Sel.Name == "UnixNano" {
+				t.Errorf("%s: UnixNano drops the monotonic clock reading", fset.Position(n.Pos()))
+			}
+			return true
+		})
+	}
+}

@@ -21,12 +21,13 @@ const (
 
 // bandwidth keeps a server's traffic within its uplink. Package uplink makes the decisions.
 type bandwidth struct {
+	clock  monotonic
 	limit  atomic.Int64 // configured, in bytes per second; 0 means none
 	sent   atomic.Int64 // bytes since the last measurement
 	state  atomic.Pointer[uplink.State]
-	lostAt atomic.Int64 // when the uplink was last losing packets, in Unix ns
+	lostAt atomic.Int64 // when the uplink was last losing packets, by clock
 	pace   atomic.Int64 // bytes per second; 0 means unpaced
-	free   atomic.Int64 // earliest time of the next send, in Unix ns
+	free   atomic.Int64 // earliest time of the next send, by clock
 
 	// The remaining fields are used only by controlBandwidth.
 	controller uplink.Controller
@@ -56,7 +57,7 @@ func (s *Server) controlBandwidth(now time.Time) {
 	sample.Reports = b.reports
 	state := b.controller.Update(now, sample)
 	if state.Losing {
-		b.lostAt.Store(now.UnixNano())
+		b.lostAt.Store(b.clock.nanos(now))
 	}
 	pace := state.Capacity
 	if pace > 0 && !state.Limited {
@@ -78,7 +79,7 @@ func (s *Server) controlBandwidth(now time.Time) {
 }
 
 // lostSince reports whether the uplink has lost packets since a time. The controller notices a loss late, so its end is late too.
-func (b *bandwidth) lostSince(t time.Time) bool { return b.lostAt.Load() >= t.UnixNano() }
+func (b *bandwidth) lostSince(t time.Time) bool { return b.lostAt.Load() >= b.clock.nanos(t) }
 
 // listeners returns how many listeners the configured limit can serve at the low bitrate.
 func (b *bandwidth) listeners() int64 {
@@ -95,7 +96,7 @@ func (b *bandwidth) spend(bytes int) time.Duration {
 	if pace == 0 {
 		return 0
 	}
-	now, takes := time.Now().UnixNano(), int64(bytes)*int64(time.Second)/pace
+	now, takes := b.clock.nanos(time.Now()), int64(bytes)*int64(time.Second)/pace
 	for {
 		was := b.free.Load()
 		// Senders that cannot pause must not build up a debt for the others.

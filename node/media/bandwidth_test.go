@@ -103,7 +103,7 @@ func (r *uplinkRoom) play(seconds int) (worst, rate float64) {
 }
 
 func (l *uplinkListener) receive(report bool) {
-	l.n.heard.Store(time.Now().UnixNano())
+	l.n.markHeard(time.Now())
 	for _, p := range l.got() {
 		if l.packets++; l.packets == 1 {
 			l.first, l.highest = uint32(p.seq), uint32(p.seq)

@@ -59,7 +59,7 @@ func fanOut(b *testing.B, s *Server, w *wire, place func(*testReceiver)) {
 	r := s.Room()
 	for range listeners {
 		e := join(b, s, w, r, offered(), srtp.GCM)
-		e.n.heard.Store(time.Now().Add(time.Hour).UnixNano())
+		e.n.markHeard(time.Now().Add(time.Hour))
 		place(e)
 	}
 	s.work()

@@ -93,7 +93,7 @@ func (s *Server) checked(now time.Time, b []byte, from origin) (ours bool) {
 	if renewed {
 		s.restarted(n)
 	}
-	n.heard.Store(now.UnixNano())
+	n.markHeard(now)
 	if to == nil || !to.is(from) {
 		if !s.prove(n, from) {
 			return true

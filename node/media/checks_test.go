@@ -119,7 +119,7 @@ func testTunnel(t *testing.T) {
 		if got := e.got(); len(got) != 10 {
 			t.Fatalf("%d packets before the tunnel", len(got))
 		}
-		e.n.heard.Store(began.Add(-away).UnixNano()) // it was heard last so long ago
+		e.n.markHeard(began.Add(-away)) // it was heard last so long ago
 		s.sweep(began)
 		for i := 10; i < 60; i++ {
 			say(i)
@@ -141,7 +141,7 @@ func testTunnel(t *testing.T) {
 		if e.n.ended.Load() || e.n.handshake != nil {
 			t.Errorf("after %v: there is another handshake, or no session", away)
 		}
-		e.n.heard.Store(began.Add(-goneAfter - time.Second).UnixNano())
+		e.n.markHeard(began.Add(-goneAfter - time.Second))
 		s.sweep(began)
 		if !e.n.ended.Load() {
 			t.Error("the session of somebody who is gone goes on")

@@ -110,7 +110,7 @@ func testSilence(t *testing.T) {
 	r := s.Room()
 	e, gone := join(t, s, w, r, offered(), srtp.GCM), join(t, s, w, r, offered(), srtp.GCM)
 	s.work()
-	e.n.heard.Store(time.Now().Add(-pausedAfter - time.Second).UnixNano())
+	e.n.markHeard(time.Now().Add(-pausedAfter - time.Second))
 	gone.n.Close()
 	r.Program(time.Now(), speech(1))
 	s.work()
@@ -120,14 +120,14 @@ func testSilence(t *testing.T) {
 	if got := gone.got(); len(got) != 0 {
 		t.Errorf("%d packets to a session that has ended", len(got))
 	}
-	e.n.heard.Store(time.Now().UnixNano())
+	e.n.markHeard(time.Now())
 	r.Program(time.Now(), speech(2))
 	s.work()
 	if got := e.got(); len(got) != 1 {
 		t.Errorf("%d packets to a client that is heard again, want 1", len(got))
 	}
 	<-gone.n.Done()
-	e.n.heard.Store(time.Now().Add(-goneAfter - time.Second).UnixNano())
+	e.n.markHeard(time.Now().Add(-goneAfter - time.Second))
 	s.sweep(time.Now())
 	s.work()
 	<-e.n.Done()

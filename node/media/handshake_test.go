@@ -147,7 +147,7 @@ func TestSenderClock(t *testing.T) {
 	if reports != 3 {
 		t.Errorf("%d reports in twelve seconds, want those after 1, 6 and 11 s", reports)
 	}
-	if r, due := (&senderClock{next: start.UnixNano()}).sent(start, 77, 0, 1); !due || r.Timestamp != 77 {
+	if r, due := (&senderClock{next: start}).sent(start, 77, 0, 1); !due || r.Timestamp != 77 {
 		t.Errorf("sound that begins here: %+v", r)
 	}
 }

@@ -47,7 +47,7 @@ func TestKeepalives(t *testing.T) {
 				heard.n.Send(0, speech(50*second+i))
 				for _, e := range all {
 					if e != unheard { // not even for a moment: the shard may look in it
-						e.n.heard.Store(time.Now().UnixNano())
+						e.n.markHeard(time.Now())
 					}
 				}
 				time.Sleep(20 * time.Millisecond)
@@ -73,7 +73,7 @@ func TestKeepalives(t *testing.T) {
 			{"the speaker listens, the listener speaks", [4]int{7, 0, 7, 0}, func() { listener.n.Hear(false); speaker.n.Hear(true) }},
 			{"the listener is not heard any more", [4]int{0, 0, 7, 0}, func() {
 				unheard = listener
-				listener.n.heard.Store(time.Now().Add(-time.Hour).UnixNano())
+				listener.n.markHeard(time.Now().Add(-time.Hour))
 			}},
 			{"and the speaker has gone", [4]int{7, 0, 0, 0}, func() {
 				unheard = nil
@@ -110,7 +110,7 @@ func TestKeepalivesAllocateNothing(t *testing.T) {
 	before, now := 0, time.Now()
 	for i := range 2 {
 		e := join(t, s, w, r, offered(), srtp.GCM)
-		e.n.heard.Store(now.Add(time.Hour).UnixNano())
+		e.n.markHeard(now.Add(time.Hour))
 		e.n.Hear(i == 0)
 	}
 	s.work()

@@ -218,7 +218,7 @@ func TestHeavyLossAddsARedundantFrame(t *testing.T) {
 			r := newLowRoom(t)
 			e := r.join(t)
 			earlierFrames := func() int {
-				e.n.heard.Store(time.Now().UnixNano()) // as after a consent check
+				e.n.markHeard(time.Now()) // as after a consent check
 				r.play(10)
 				got := e.got()
 				blocks, _, _ := rtp.ParseRedundant(make([]rtp.Block, historyLen), opusUsual, got[len(got)-1].payload)

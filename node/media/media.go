@@ -115,6 +115,7 @@ type Config struct {
 
 // Server answers the offers of listeners and speakers.
 type Server struct {
+	clock                     monotonic
 	addresses                 atomic.Pointer[[]netip.AddrPort] // candidates to offer; copy on write
 	tcpAddresses              atomic.Pointer[[]netip.AddrPort] // see OfferTCP; copy on write
 	listenersMax, speakersMax atomic.Int64
@@ -145,7 +146,7 @@ type Server struct {
 	loop       atomic.Uint32 // utilization of the busiest reader, worker or shard, in thousandths
 	memoryFull atomic.Bool
 	reading    atomic.Int32 // readers that are handling datagrams, and will run small rooms' jobs next
-	lostAt     atomic.Int64 // when the socket or a shard last dropped packets, in Unix ns
+	lostAt     atomic.Int64 // when the socket or a shard last dropped packets, by clock
 	dropping   atomic.Bool  // the kernel has dropped datagrams within dropGrace
 	dropped    struct {     // used only by checkDrops and controlOverload
 		count     uint32
@@ -175,7 +176,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("media: %v", err)
 	}
 	s := &Server{
-		metrics: cfg.Metrics, outcomes: cfg.Outcomes,
+		clock: newMonotonic(), metrics: cfg.Metrics, outcomes: cfg.Outcomes,
 		logger: cfg.Logger, watchdog: cfg.Watchdog, socket: sock, newTranscoder: cfg.NewTranscoder, portCheckPassword: rand.Text(),
 		byFragment: map[string]*Session{}, byAddress: map[netip.AddrPort]*Session{}, sessions: map[*Session]struct{}{},
 	}
@@ -188,6 +189,7 @@ func New(cfg Config) (*Server, error) {
 		s.logger = slog.New(slog.DiscardHandler)
 	}
 	s.setFrames(1)
+	s.bandwidth.clock = s.clock
 	s.bandwidth.state.Store(new(uplink.State))
 	s.merged.New = func() any { return new(egress.Merged) }
 	s.streams.listener = cfg.TCP
@@ -299,7 +301,7 @@ func (s *Server) Run(ctx context.Context) error {
 func (s *Server) checkDrops(now time.Time) {
 	if n := s.socket.dropped(); n != s.dropped.count {
 		s.dropped.count, s.dropped.sessionAt = n, now
-		s.lostAt.Store(now.UnixNano())
+		s.lostAt.Store(s.clock.nanos(now))
 	}
 	s.dropping.Store(!s.dropped.sessionAt.IsZero() && now.Sub(s.dropped.sessionAt) < dropGrace)
 }
@@ -340,7 +342,7 @@ func (s *Server) sweep(now time.Time) {
 		if n.mic != nil {
 			timeout = missedAfter
 		}
-		if !n.up.Load() && now.Sub(n.asked) > connectWithin || n.up.Load() && now.UnixNano()-n.heard.Load() > int64(timeout) {
+		if !n.up.Load() && now.Sub(n.asked) > connectWithin || n.up.Load() && n.paused(now, timeout) {
 			expired = append(expired, n)
 		} else if to := n.to.Load(); to != nil && n.up.Load() {
 			connected[to.transport()]++

@@ -136,9 +136,9 @@ func (n *Session) hear(now time.Time, b []byte) {
 	if !ok {
 		return
 	}
-	n.heard.Store(now.UnixNano())
+	n.markHeard(now)
 	m.ssrc, m.arrived = packet.SSRC, now
-	m.count(now, index, packet.Timestamp)
+	m.count(time.Duration(n.server.clock.nanos(now)), index, packet.Timestamp)
 	var blocks [blocksMax]rtp.Block
 	var earlier []rtp.Block
 	if payload, ok = packet.Unpadded(payload); ok && red {
@@ -231,8 +231,8 @@ func (sh *shard) sendNACK(n *Session, ssrc uint32, missing rtp.Missing) {
 }
 
 // count counts a packet (RFC 3550 §A.3) and measures its jitter (§A.8).
-func (m *microphone) count(now time.Time, index uint64, timestamp uint32) {
-	transit := uint32(rotunda.TicksIn(time.Duration(now.UnixNano()))) - timestamp
+func (m *microphone) count(arrival time.Duration, index uint64, timestamp uint32) {
+	transit := uint32(rotunda.TicksIn(arrival)) - timestamp
 	if m.received == 0 {
 		m.first, m.newest, m.transit = index, index, transit
 	}
@@ -257,7 +257,7 @@ func (m *microphone) tell(dst []byte, now time.Time, ssrc uint32) []byte {
 		r.Lost = uint8(min(255, (due-came)*256/due))
 	}
 	if m.report != 0 {
-		r.SinceReport = ntpShort(now) - ntpShort(m.reportReceived)
+		r.SinceReport = uint32(now.Sub(m.reportReceived).Seconds() * 65536)
 	}
 	m.expectedThen, m.receivedThen = expected, m.received
 	return rtp.AppendReport(dst, ssrc, r)

@@ -143,5 +143,5 @@ func (s *Server) Late() bool {
 // Struggles reports whether the node itself has delayed or dropped its listeners' packets in the last two seconds.
 func (s *Server) Struggles(now time.Time) bool {
 	since := now.Add(-2 * time.Second)
-	return s.Late() || s.behind() || s.lostAt.Load() >= since.UnixNano() || s.bandwidth.lostSince(since)
+	return s.Late() || s.behind() || s.lostAt.Load() >= s.clock.nanos(since) || s.bandwidth.lostSince(since)
 }

@@ -47,7 +47,7 @@ func (n *Session) reported(now time.Time, b []byte) {
 	if !ok {
 		return
 	}
-	n.heard.Store(now.UnixNano())
+	n.markHeard(now)
 	for p, rest, ok := rtp.Next(compound); ok; p, rest, ok = rtp.Next(rest) {
 		if n.mic != nil {
 			n.mic.reported(now, p)
@@ -111,13 +111,13 @@ func (n *Session) report(now time.Time, track int, r rtp.Report) {
 		n.seats.room.changes.Add(1)
 	}
 	if n.lossy.Load() && !sample.Unreliable && sample.Loss() >= heavyLoss {
-		n.seats.room.heavyLossUntil.Store(now.Add(heavyLossFor).UnixNano())
+		n.seats.room.heavyLossUntil.Store(n.server.clock.nanos(now.Add(heavyLossFor)))
 	}
 }
 
 // losesItself reports whether listeners' reports may include packets that the node has dropped.
 func (s *Server) losesItself(now time.Time) bool {
-	return s.behind() || now.UnixNano()-s.lostAt.Load() < int64(ownLossFor)
+	return s.behind() || s.clock.nanos(now)-s.lostAt.Load() < int64(ownLossFor)
 }
 
 // missing resends the packets that a NACK asks for, within bounds. The caller holds n.mu.
@@ -128,7 +128,7 @@ func (n *Session) missing(now time.Time, p rtp.Packet) {
 			return
 		}
 		track := n.trackOf(ssrc)
-		if second := now.Unix(); second != n.quality.second {
+		if second := n.server.clock.nanos(now) / int64(time.Second); second != n.quality.second {
 			n.quality.second, n.quality.again = second, 0
 		}
 		n.quality.again++
@@ -153,7 +153,7 @@ const (
 // value is ready.
 type senderClock struct {
 	packets, octets uint32
-	next            int64 // ns since 1970; 0: nothing has been sent
+	next            time.Time // when a report is due; zero: nothing has been sent
 }
 
 // sent counts an outgoing packet and returns a report if one is due. The caller fills in the SSRC. origin is when the sound
@@ -161,14 +161,13 @@ type senderClock struct {
 func (c *senderClock) sent(now time.Time, timestamp uint32, origin int64, octets int) (r rtp.SenderReport, due bool) {
 	c.packets++
 	c.octets += uint32(octets)
-	at := now.UnixNano()
-	if c.next == 0 {
-		c.next = at + int64(reportFirst)
+	if c.next.IsZero() {
+		c.next = now.Add(reportFirst)
 	}
-	if at < c.next {
+	if now.Before(c.next) {
 		return rtp.SenderReport{}, false
 	}
-	c.next = at + int64(reportEvery)
+	c.next = now.Add(reportEvery)
 	var age time.Duration
 	if origin != 0 {
 		age = now.Sub(time.UnixMicro(origin))

@@ -47,7 +47,7 @@ type Room struct {
 	earlier   *[historyLen]earlier // indexed by sequence number; nil until it is needed
 	buf       []byte
 
-	heavyLossUntil atomic.Int64 // in Unix ns; see heavyLoss
+	heavyLossUntil atomic.Int64 // by Server.clock; see heavyLoss
 }
 
 // earlier is a frame that redundant packets repeat.
@@ -261,7 +261,7 @@ func (r *Room) again(now time.Time, p *egress.Packet) {
 	var blocks [rtp.BlocksMax]rtp.Block
 	n := 0
 	distances := redundantDistances[:]
-	if now.UnixNano() >= r.heavyLossUntil.Load() {
+	if r.server.clock.nanos(now) >= r.heavyLossUntil.Load() {
 		distances = distances[:2]
 	}
 	for _, distance := range distances {

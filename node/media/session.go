@@ -75,7 +75,7 @@ type Session struct {
 // outlet holds everything that a packet to a session needs, side by side: by the next packet nothing of it is in a cache.
 type outlet struct {
 	to    atomic.Pointer[peer] // nil until an address is proved
-	heard atomic.Int64         // when the client was last heard, ns since 1970
+	heard atomic.Int64         // when the client was last heard, by Server.clock
 	ended atomic.Bool          // sends nothing more
 
 	// What follows belongs to the shard's goroutine.
@@ -242,7 +242,12 @@ func (n *Session) Reason() string {
 func (n *Session) Opened() time.Time { return n.asked }
 
 // LastHeard returns when the client's last packet arrived.
-func (n *Session) LastHeard() time.Time { return time.Unix(0, n.heard.Load()) }
+func (n *Session) LastHeard() time.Time {
+	return n.server.clock.origin.Add(time.Duration(n.heard.Load()))
+}
+
+// markHeard records the arrival of a packet from the client.
+func (n *Session) markHeard(now time.Time) { n.heard.Store(n.server.clock.nanos(now)) }
 
 // Close starts to end the session: it sends only a goodbye. It does not wait, and may be called twice.
 func (n *Session) Close() {
@@ -332,7 +337,7 @@ func (n *Session) Send(track int, p *egress.Packet) {
 
 // paused reports whether the client was silent for so long that nothing may be sent to it (RFC 7675 §5.1).
 func (n *Session) paused(now time.Time, after time.Duration) bool {
-	return now.UnixNano()-n.heard.Load() > int64(after)
+	return n.server.clock.nanos(now)-n.heard.Load() > int64(after)
 }
 
 // connectedNow takes the keys from the finished handshake.
@@ -355,7 +360,7 @@ func (n *Session) connectedNow(sender *srtp.Sender, secrets *secrets) {
 		}
 	}
 	n.server.mu.Unlock()
-	n.heard.Store(time.Now().UnixNano())
+	n.markHeard(time.Now())
 	n.shard.order(order{kind: orderUp, session: n, sender: sender})
 	if !n.ended.Load() {
 		n.up.Store(true)

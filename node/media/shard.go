@@ -114,7 +114,7 @@ func (sh *shard) push(for_ recipients, now time.Time, p *egress.Packet) {
 // lose records a job that the shard had no time for.
 func (sh *shard) lose(now time.Time) {
 	sh.server.metrics.EgressDropped.With("queue_full").Inc()
-	sh.server.lostAt.Store(now.UnixNano())
+	sh.server.lostAt.Store(sh.server.clock.nanos(now))
 }
 
 // late returns how long packets lately waited for the shard.

@@ -55,7 +55,7 @@ func (s *Server) dispatch(w *worker, now time.Time, b []byte, from origin) {
 	case w.queue <- q:
 	default:
 		queuedPool.Put(q)
-		s.lostAt.Store(now.UnixNano())
+		s.lostAt.Store(s.clock.nanos(now))
 	}
 }
 

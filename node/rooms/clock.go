@@ -19,6 +19,7 @@ import (
 type clocks []*clock
 
 type clock struct {
+	origin       time.Time     // of the grid and of heapEntry.order
 	yields       bool          // other goroutines run between two timers
 	delay        time.Duration // moving average of how late timers fire; owned by run
 	overloaded   atomic.Bool   // whether delay exceeded delayMax within the last overloadHold
@@ -35,9 +36,9 @@ type clock struct {
 // one wakeup of the clock, which matters because a wakeup costs more CPU time than most timer callbacks.
 const grid = 20 * time.Millisecond
 
-// onGrid rounds a time up to the grid.
-func onGrid(at time.Time) time.Time {
-	past := at.Sub(processStart) % grid // negative if at is before processStart, as in virtual time
+// onGrid rounds a time up to the grid of the timer's clock.
+func (h *roomTimer) onGrid(at time.Time) time.Time {
+	past := at.Sub(h.clock.origin) % grid
 	return at.Add((grid - past) % grid)
 }
 
@@ -51,12 +52,11 @@ type roomTimer struct {
 
 const none = -1
 
-var processStart = time.Now()
-
-func newClocks() clocks {
+// newClocks returns clocks whose grid starts at origin, a reading of time.Now.
+func newClocks(origin time.Time) clocks {
 	all := make(clocks, runtime.GOMAXPROCS(0))
 	for i := range all {
-		all[i] = &clock{}
+		all[i] = &clock{origin: origin}
 	}
 	return all
 }
@@ -155,7 +155,7 @@ func (h *roomTimer) schedule(at time.Time) {
 		h.at = at
 		heap.Push(&c.due, h)
 	case at.Before(h.at):
-		h.at, c.due[h.index].order = at, at.Sub(processStart)
+		h.at, c.due[h.index].order = at, at.Sub(c.origin)
 		heap.Fix(&c.due, h.index)
 	default:
 		return
@@ -180,7 +180,7 @@ type timerHeap []heapEntry
 
 // heapEntry holds a timer's sort key, so that comparisons do not read the timers, which are rarely in the cache.
 type heapEntry struct {
-	order time.Duration // from processStart to the deadline
+	order time.Duration // from clock.origin to the deadline
 	timer *roomTimer
 }
 
@@ -195,7 +195,7 @@ func (l timerHeap) Swap(i, j int) {
 func (l *timerHeap) Push(x any) {
 	h := x.(*roomTimer)
 	h.index = len(*l)
-	*l = append(*l, heapEntry{h.at.Sub(processStart), h})
+	*l = append(*l, heapEntry{h.at.Sub(h.clock.origin), h})
 }
 
 // Pop implements heap.Interface.

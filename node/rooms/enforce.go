@@ -47,7 +47,7 @@ type watch struct {
 	until   time.Time
 
 	n     atomic.Int64               // packets forwarded since the decision
-	times [forwardedMax]atomic.Int64 // when the latest of them were forwarded, ns since 1970
+	times [forwardedMax]atomic.Int64 // when the latest of them were forwarded, in ns after decided
 }
 
 // forwardedMax is how many forwarding times are kept per user. It covers more than a second of a speaker who arrives
@@ -55,13 +55,15 @@ type watch struct {
 const forwardedMax = 128
 
 // forwarded records a packet.
-func (w *watch) forwarded(now time.Time) { w.times[(w.n.Add(1)-1)%forwardedMax].Store(now.UnixNano()) }
+func (w *watch) forwarded(now time.Time) {
+	w.times[(w.n.Add(1)-1)%forwardedMax].Store(int64(now.Sub(w.decided)))
+}
 
-// last returns when the last packet was forwarded, in ns since 1970, or 0 if none was. If before is not zero, only
+// last returns how long after the decision the last packet was forwarded, or 0 if none was. If before is not zero, only
 // earlier packets count.
-func (w *watch) last(before time.Time) (last int64) {
+func (w *watch) last(before time.Time) (last time.Duration) {
 	for i := range min(w.n.Load(), forwardedMax) {
-		if at := w.times[i].Load(); at > last && (before.IsZero() || at < before.UnixNano()) {
+		if at := time.Duration(w.times[i].Load()); at > last && (before.IsZero() || at < before.Sub(w.decided)) {
 			last = at
 		}
 	}
@@ -149,7 +151,7 @@ func (e *enforcement) finish(now time.Time, again rotunda.UserID, since time.Tim
 		if w.user == again {
 			meant = since
 		}
-		took := max(0, time.Duration(w.last(meant)-w.decided.UnixNano()))
+		took := w.last(meant)
 		e.metrics.Enforcement.Observe(took.Seconds())
 		e.outcomes.Enforced(took)
 	}

@@ -262,7 +262,7 @@ func (h *home) tick() (next time.Time) {
 		}
 		due := m.Next()
 		if !m.Urgent() {
-			due = onGrid(due)
+			due = h.timer.onGrid(due)
 		}
 		if next.IsZero() || due.Before(next) {
 			next = due

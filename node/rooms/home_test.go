@@ -77,7 +77,7 @@ func TestReplacedHomeAppliesMutes(t *testing.T) {
 // Quiet speech after a long silence must not look like a stall, which would suspend writing until the log responds.
 func TestQuietSpeechAfterSilenceIsNoStall(t *testing.T) {
 	now := time.Now()
-	h := &home{timer: newClocks().newTimer(nil), role: failover.New(now, 1, true, time.Minute)}
+	h := &home{timer: newClocks(now).newTimer(nil), role: failover.New(now, 1, true, time.Minute)}
 	h.mixer = mix.New(mix.Options{}, opus.Codecs(), rotunda.FrameWriterFunc(func(f *rotunda.Frame) { h.role.ShouldWrite(h.now, f.Sources.Len() == 0) }))
 	h.mixer.Add(1)
 	for end := now.Add(20 * time.Second); now.Before(end); now = h.nextStep {

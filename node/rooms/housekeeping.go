@@ -63,7 +63,7 @@ func (r *server) housekeep(now time.Time) time.Time {
 			a.release = nil
 		}
 	}
-	return onGrid(now.Add(min(max(audience.TickEvery, housekeepingPause*time.Since(now)), stageEvery)))
+	return r.timer.onGrid(now.Add(min(max(audience.TickEvery, housekeepingPause*time.Since(now)), stageEvery)))
 }
 
 // submitStage writes stage changes to the log in the background.

@@ -119,8 +119,10 @@ type Rooms struct {
 
 // New returns a Rooms that serves no room yet.
 func New(cfg Config) *Rooms {
+	now := time.Now()
 	rs := &Rooms{
-		cfg: &cfg, clocks: newClocks(), chores: clocks{{yields: true}}, served: map[rotunda.RoomID]*server{}, homes: map[rotunda.RoomID]bool{}, lookups: map[rotunda.RoomID]time.Time{},
+		cfg: &cfg, clocks: newClocks(now), chores: clocks{{origin: now, yields: true}},
+		served: map[rotunda.RoomID]*server{}, homes: map[rotunda.RoomID]bool{}, lookups: map[rotunda.RoomID]time.Time{},
 	}
 	rs.audienceCfg = audience.Config{
 		Node: cfg.Node, Control: cfg.Control, Mesh: cfg.Mesh, Tasks: cfg.Tasks, Profile: cfg.Profile, Logger: cfg.Logger,
@@ -148,7 +150,7 @@ func (rs *Rooms) hold(id rotunda.RoomID) *server {
 
 func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 	r := &server{
-		id: id, rooms: rs, cfg: rs.cfg, clocks: rs.clocks, timeline: timeline{mesh: rs.cfg.Mesh},
+		id: id, rooms: rs, cfg: rs.cfg, clocks: rs.clocks, timeline: timeline{mesh: rs.cfg.Mesh, origin: time.Now()},
 		loaded: make(chan struct{}), mics: map[rotunda.UserID]*mic{}, hadMic: map[rotunda.UserID]time.Time{}, leaving: map[*home]struct{}{},
 		suspended: map[*mic]time.Time{}, enforced: enforcement{metrics: rs.cfg.Metrics, outcomes: rs.cfg.Outcomes},
 	}

@@ -11,7 +11,8 @@ import (
 // timeline is the clock used to timestamp and record one room's packets. It follows the mesh's wall clock but never
 // goes backward. It is safe for concurrent use.
 type timeline struct {
-	mesh *cascade.Mesh
+	mesh   *cascade.Mesh
+	origin time.Time // the zero of the monotonic clock
 
 	mu   sync.Mutex // guards core
 	core meshclock.Timeline
@@ -28,7 +29,7 @@ func (t *timeline) lead(meshNow time.Time, elapsed time.Duration) time.Duration 
 // at converts a reading of time.Now to the timeline.
 func (t *timeline) at(now time.Time) time.Time {
 	meshNow := t.mesh.Correct(now)
-	return meshNow.Round(0).Add(t.lead(meshNow, now.Sub(processStart)))
+	return meshNow.Round(0).Add(t.lead(meshNow, now.Sub(t.origin)))
 }
 
 // recordingStart holds the start time of a recording.

@@ -32,7 +32,7 @@ func TestRoomTimeAfterAStepBack(t *testing.T) {
 	t.Parallel()
 	r, now := startNode(t).open("Stepped"), time.Now()
 	before := now.Round(0).Add(20 * time.Second) // what the clock showed before the step
-	r.timeline.lead(before, now.Sub(processStart))
+	r.timeline.lead(before, now.Sub(r.timeline.origin))
 	if got := r.timeline.at(now.Add(time.Second)).Sub(before); got != time.Second {
 		t.Errorf("one second after the step, the room's time has advanced by %v, want 1s", got)
 	}

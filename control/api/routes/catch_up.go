@@ -105,7 +105,7 @@ func (a *routes) serveCatchUp(w http.ResponseWriter, r *http.Request, id rotunda
 	w.Header().Set("X-Accel-Buffering", "no")
 	control := http.NewResponseController(w)
 	stream(r.Context(), func(b []byte) error {
-		_ = control.SetWriteDeadline(a.cfg.Now().Add(catchUpWriteMax)) // if it is not supported, the server's own limits apply
+		_ = control.SetWriteDeadline(time.Now().Add(catchUpWriteMax)) // if it is not supported, the server's own limits apply
 		if _, err := w.Write(b); err != nil {
 			return err
 		}

@@ -100,7 +100,7 @@ func (a *routes) serveRewind(w http.ResponseWriter, r *http.Request, id rotunda.
 	if audio.Ogg == nil {
 		return live.ErrNothingKept
 	}
-	_ = http.NewResponseController(w).SetWriteDeadline(a.cfg.Now().Add(rewindWriteMax)) // where it cannot, the server's own bounds hold
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(rewindWriteMax)) // where it cannot, the server's own bounds hold
 	h := w.Header()
 	h.Set("Content-Type", "audio/ogg; codecs=opus")
 	h.Set("Content-Length", strconv.Itoa(len(audio.Ogg)))

@@ -121,14 +121,14 @@ type Log struct {
 	unlock  func()                  // unlocks the data directory; nil if remote
 	logger  *slog.Logger
 
-	pinged     atomic.Int64           // time of the last Ping that the leader answered, in Unix nanoseconds
-	id         atomic.Pointer[string] // the log's ID
-	storageErr atomic.Pointer[string] // why this node cannot store the log (full or failing disk); nil if it can
+	pinged     atomic.Pointer[time.Time] // time of the last Ping that the leader answered; may be nil
+	id         atomic.Pointer[string]    // the log's ID
+	storageErr atomic.Pointer[string]    // why this node cannot store the log (full or failing disk); nil if it can
 	monitoring sync.WaitGroup
 	reloading  atomic.Bool   // set by ReloadTrust, and cleared by the monitor when it has replaced the session
 	wake       chan struct{} // capacity 1; makes the monitor run at once; never closed
 
-	reserveChecked atomic.Int64                   // when keepReserve last found nothing to do, in Unix nanoseconds
+	reserveChecked atomic.Pointer[time.Time]      // when keepReserve last found nothing to do; may be nil
 	remoteSpace    atomic.Pointer[eventlog.Space] // of the server that answered the last Ping
 
 	closing sync.Once

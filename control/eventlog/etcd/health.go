@@ -32,8 +32,8 @@ func (l *Log) Ping(ctx context.Context) (id string, err error) {
 		return "", fmt.Errorf("%w: %s", eventlog.ErrUnavailable, *full)
 	}
 	asked := time.Now()
-	own := l.server()
-	cached := own != nil && own.Server.Leader() != 0 && asked.UnixNano()-l.pinged.Load() < int64(pingCacheTTL)
+	own, pinged := l.server(), l.pinged.Load()
+	cached := own != nil && own.Server.Leader() != 0 && pinged != nil && asked.Sub(*pinged) < pingCacheTTL
 	defer func(ctx context.Context) {
 		if err == nil {
 			l.keepReserve(ctx)
@@ -51,7 +51,7 @@ func (l *Log) Ping(ctx context.Context) (id string, err error) {
 		checks.Go(func() error {
 			_, err := ask(ctx, l, func(ctx context.Context) (struct{}, error) { return struct{}{}, l.ensureID(ctx) })
 			if err == nil {
-				l.pinged.Store(asked.UnixNano())
+				l.pinged.Store(&asked)
 			}
 			return err
 		})

@@ -29,10 +29,10 @@ const (
 // keepReserve writes the reserve if it is due. A failure only delays that until the next check.
 func (l *Log) keepReserve(ctx context.Context) {
 	space, checked := l.Space(), l.reserveChecked.Load()
-	if space.Size*100 <= space.Quota*reserveFrom || space.Size*100 >= space.Quota*reserveUntil || time.Since(time.Unix(0, checked)) < reserveEvery {
+	if space.Size*100 <= space.Quota*reserveFrom || space.Size*100 >= space.Quota*reserveUntil || checked != nil && time.Since(*checked) < reserveEvery {
 		return
 	}
-	if !l.reserveChecked.CompareAndSwap(checked, time.Now().UnixNano()) {
+	if !l.reserveChecked.CompareAndSwap(checked, new(time.Now())) {
 		return
 	}
 	found, err := l.client().Get(ctx, reservePrefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
@@ -41,7 +41,7 @@ func (l *Log) keepReserve(ctx context.Context) {
 	}
 	// One key for each call keeps the caller's probe short.
 	_, _ = l.client().Put(ctx, fmt.Sprint(reservePrefix, found.Count), strings.Repeat(" ", int(min(space.Quota/64, reserveKeyMax))))
-	l.reserveChecked.Store(0)
+	l.reserveChecked.Store(nil)
 }
 
 // ReleaseReserve deletes the reserve if the log has reached its quota, and reports whether it has. The space is available

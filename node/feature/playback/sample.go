@@ -53,7 +53,8 @@ func (s *service) run(ctx context.Context) error {
 	loops.Go(func() { s.purgeLoop(ctx) })
 	step, stopped := time.Second, false
 	for last := time.Now(); ; {
-		due := time.Now().Truncate(step).Add(step)
+		due := time.Now()
+		due = due.Add(due.Truncate(step).Add(step).Sub(due)) // Truncate alone would drop the monotonic reading
 		if !wait.Sleep(ctx, time.Until(due)) {
 			return nil
 		}

@@ -6,15 +6,20 @@ import (
 )
 
 // series counts the successes and failures in each second of the window.
-type series [window / time.Second]struct {
-	second            int64
-	failed, succeeded int
+type series struct {
+	origin  time.Time // of the first attempt
+	buckets [window / time.Second]struct {
+		second            int64 // since origin
+		failed, succeeded int
+	}
 }
 
 func (s *series) add(now time.Time, failed bool) {
-	b := &s[now.Unix()%int64(len(s))]
-	if b.second != now.Unix() {
-		b.second, b.failed, b.succeeded = now.Unix(), 0, 0
+	s.origin = cmp.Or(s.origin, now)
+	second := s.second(now)
+	b := &s.buckets[second%int64(len(s.buckets))]
+	if b.second != second {
+		b.second, b.failed, b.succeeded = second, 0, 0
 	}
 	if failed {
 		b.failed++
@@ -23,11 +28,14 @@ func (s *series) add(now time.Time, failed bool) {
 	}
 }
 
+func (s *series) second(now time.Time) int64 { return int64(max(0, now.Sub(s.origin)) / time.Second) }
+
 // sum returns the counts in the window, and whether most attempts have failed over some time.
 func (s *series) sum(now time.Time) (failed, succeeded int, failing bool) {
-	first, last := now.Unix(), int64(0)
-	for _, b := range s {
-		if age := now.Unix() - b.second; age < 0 || age >= int64(len(s)) {
+	second := s.second(now)
+	first, last := second, int64(0)
+	for _, b := range s.buckets {
+		if age := second - b.second; age < 0 || age >= int64(len(s.buckets)) {
 			continue
 		}
 		if failed, succeeded = failed+b.failed, succeeded+b.succeeded; b.failed > 0 {

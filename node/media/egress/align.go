@@ -16,7 +16,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // A fingerprint identifies the audio of a program's frame.
 type fingerprint struct {
-	arrived        int64         // microseconds since 1970
+	arrived        time.Time
 	spoken         time.Duration // spoken and speaker are the result of Frame.Spoken
 	speaker        rotunda.SSRC
 	timestamp      uint32
@@ -25,7 +25,7 @@ type fingerprint struct {
 }
 
 func fingerprintOf(now time.Time, f *rotunda.Frame) fingerprint {
-	p := fingerprint{arrived: now.UnixMicro(), timestamp: f.Timestamp, level: f.Level, sources: uint8(f.Sources.Len())}
+	p := fingerprint{arrived: now, timestamp: f.Timestamp, level: f.Level, sources: uint8(f.Sources.Len())}
 	if p.speaker, p.spoken = f.Spoken(); len(f.Payload) >= speakingMin {
 		p.checksum = crc32.Checksum(f.Payload, castagnoli)
 	}
@@ -42,7 +42,7 @@ func (p *fingerprint) after(timestamp uint32) time.Duration {
 }
 
 func (p *fingerprint) arrivedAfter(o *fingerprint) time.Duration {
-	return time.Duration(p.arrived-o.arrived) * time.Microsecond
+	return p.arrived.Sub(o.arrived)
 }
 
 // spokenAfter returns how long after o the frame was spoken. Stamps wrap, so it chooses the result nearest to an estimate.

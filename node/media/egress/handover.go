@@ -153,7 +153,7 @@ func (h *Handover[T]) alignedJoint(now time.Time, next []fingerprint, end uint32
 	}
 	last, stalled := h.last(), now.Sub(h.speech)
 	if skip < len(next) && next[skip].after(end) > rotunda.FrameDuration { // either home may still deliver the frames between
-		return skip, stalled >= missingStall && (skip == 0 || now.Sub(time.UnixMicro(next[skip].arrived)) >= handoverStall)
+		return skip, stalled >= missingStall && (skip == 0 || now.Sub(next[skip].arrived) >= handoverStall)
 	}
 	same := skip > 0 && next[skip-1].samePacket(last)
 	pause := last.level >= pauseLevel && next[min(skip, len(next)-1)].sources >= last.sources // the new home has all voices

@@ -260,6 +260,7 @@ func (s *Switchover) byTime() uint32 {
 	}
 	o, n := olds[len(olds)-1].ts, s.wait[0].ts
 	entered := quickest(s.wait, n, entering) - quickest(olds, o, entering)
+	arriving := func(m mark) time.Duration { return m.at.Sub(s.wait[0].at) }
 	arrived := quickest(s.wait, n, arriving) - quickest(olds, o, arriving)
 	if d := entered - arrived; d > clocksMax || d < -clocksMax {
 		entered = arrived
@@ -268,8 +269,6 @@ func (s *Switchover) byTime() uint32 {
 }
 
 func entering(m mark) time.Duration { return time.Duration(m.origin) * time.Microsecond }
-
-func arriving(m mark) time.Duration { return time.Duration(m.at.UnixNano()) }
 
 // quickest is when the sound of the timestamp ts came at the earliest.
 func quickest(list []sample, ts uint32, when func(mark) time.Duration) (least time.Duration) {

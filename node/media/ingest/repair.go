@@ -63,7 +63,7 @@ type Repairer struct {
 	resent     time.Time     // when it last retransmitted audio
 	unanswered int           // consecutive packets that were awaited in vain
 	rtt        time.Duration // smoothed time from the first request to the retransmission
-	second     int64         // the second, in Unix time, that requests counts
+	second     time.Time     // the start of the second that requests counts
 	requests   int
 }
 
@@ -318,8 +318,8 @@ func (r *Repairer) Tick(now time.Time) (request rtp.Missing, ok bool) {
 // request records a request for a missing packet, and reports whether the rate limit allows it. Only a packet that is
 // awaited is requested more than once.
 func (r *Repairer) request(now time.Time, s *repairSlot) bool {
-	if second := now.Unix(); second != r.second {
-		r.second, r.requests = second, 0
+	if now.Sub(r.second) >= time.Second {
+		r.second, r.requests = now, 0
 	}
 	s.retry = time.Time{}
 	if r.requests == requestsMax || r.NoRequests {

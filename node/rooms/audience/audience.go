@@ -93,10 +93,11 @@ type Room struct {
 	state  atomic.Pointer[room.State] // nil until the room is loaded
 	dirty  atomic.Bool                // the next Tick must recompute this node's summary
 
-	tree  tree
-	tally tally
-	bots  localBots
-	hands hands
+	tree    tree
+	tally   tally
+	bots    localBots
+	hands   hands
+	created time.Time
 
 	nextReport time.Time // when the next report is due even without changes; owned by Tick
 
@@ -106,10 +107,10 @@ type Room struct {
 	left        map[rotunda.UserID]time.Time // when absent users left
 	unconnected unconnected
 	refreshed   time.Time
-	reactions   map[int64]presence.Summary // reactions and reactors by time bucket
-	questions   int                        // see SetQuestionCount
-	counts      map[string]int             // see SetCounts
-	limited     []rotunda.SSRC             // see SetLimited
+	reactions   map[time.Duration]presence.Summary // reactions and reactors by the time since created
+	questions   int                                // see SetQuestionCount
+	counts      map[string]int                     // see SetCounts
+	limited     []rotunda.SSRC                     // see SetLimited
 	sum         presence.Summary
 	peak        int                       // the highest listener count so far
 	profiles    uint32                    // changes when a user's avatar or bio changes
@@ -123,7 +124,7 @@ type Room struct {
 func New(id rotunda.RoomID, cfg *Config, server Server) *Room {
 	return &Room{
 		id: id, cfg: cfg, server: server, followers: map[*live.Attendee]struct{}{}, stays: map[rotunda.UserID]stay{},
-		left: map[rotunda.UserID]time.Time{}, reactions: map[int64]presence.Summary{}, changed: make(chan struct{}),
+		left: map[rotunda.UserID]time.Time{}, reactions: map[time.Duration]presence.Summary{}, changed: make(chan struct{}), created: time.Now(),
 	}
 }
 

@@ -18,7 +18,7 @@ const (
 // React counts a user's reaction.
 func (a *Room) React(u rotunda.UserID, emoji string) {
 	a.tally.react(u)
-	step := time.Now().UnixNano() / int64(reactionStep)
+	step := time.Since(a.created).Truncate(reactionStep)
 	profile, _ := a.cfg.Profile(u)
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -36,8 +36,8 @@ func (a *Room) React(u rotunda.UserID, emoji string) {
 
 // recent sums the reactions of the last reactionWindow. The caller holds a.mu.
 func (a *Room) recent(now time.Time) presence.Summary {
-	maps.DeleteFunc(a.reactions, func(step int64, _ presence.Summary) bool {
-		return now.UnixNano()/int64(reactionStep)-step > int64(reactionWindow/reactionStep)
+	maps.DeleteFunc(a.reactions, func(step time.Duration, _ presence.Summary) bool {
+		return now.Sub(a.created).Truncate(reactionStep)-step > reactionWindow
 	})
 	return presence.Merge(slices.Collect(maps.Values(a.reactions))...)
 }
