@@ -68,12 +68,14 @@ const (
 
 // Config is what a Control needs. Log and Node are required.
 type Config struct {
-	Log            eventlog.Log
-	Node           rotunda.NodeID   // home of rooms created here
-	Now            func() time.Time // nil: time.Now
-	Rand           io.Reader        // source of room and event ids; nil: crypto/rand
-	CheckpointFile string           // checkpoint file with the last position seen of each room; empty: memory only
-	Outage         *outbox.Config   // nil disables offline decisions
+	Log  eventlog.Log
+	Node rotunda.NodeID   // home of rooms created here
+	Now  func() time.Time // nil: time.Now
+	// ClockKnown, if not nil, reports whether Now has been compared with the other nodes. Until then, this node acts on no deadline.
+	ClockKnown     func() bool
+	Rand           io.Reader      // source of room and event ids; nil: crypto/rand
+	CheckpointFile string         // checkpoint file with the last position seen of each room; empty: memory only
+	Outage         *outbox.Config // nil disables offline decisions
 	// Neighbours loads rooms from peers while the log is unavailable, and forwards commands. nil disables both.
 	Neighbours *Neighbours
 	Streams    map[rotunda.RoomID]RepairFunc // repair functions for the log's streams that are not rooms
@@ -277,3 +279,6 @@ func (c *Control) ProbeError() error {
 	defer c.followers.mu.Unlock()
 	return c.followers.probeErr
 }
+
+// Now returns the time by which events are stamped and deadlines pass.
+func (c *Control) Now() time.Time { return c.cfg.Now() }

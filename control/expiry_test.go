@@ -72,3 +72,26 @@ func TestBackwardJumpShortensNoPeriod(t *testing.T) {
 		}
 	})
 }
+
+// A node acts on no deadline before it has compared its clock with the other nodes.
+func TestNoDeadlineByAnUnknownClock(t *testing.T) {
+	bubble(t, func(t *testing.T, log *faulty) {
+		var ahead atomic.Int64
+		var known atomic.Bool
+		now := func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+		n := startWith(t, Config{Log: log, Node: "n1", Now: now, ClockKnown: known.Load})
+		id, _, err := n.Create(t.Context(), ada, room.Create{Title: "Scheduled", Node: "n1", StartsAt: new(time.Now().Add(time.Hour))})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ahead.Store(int64(2 * room.UnstartedMax))
+		for _, want := range []room.Phase{room.Scheduled, room.Ended} {
+			n.get(id) // the node follows the room for a while
+			time.Sleep(dueLate + dueSpread + dueAgain)
+			if got := n.get(id).Phase; got != want {
+				t.Errorf("with a known clock (%t), the room is %v, want %v", known.Load(), got, want)
+			}
+			known.Store(true)
+		}
+	})
+}

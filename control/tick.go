@@ -73,6 +73,9 @@ func (fs *followers) follows() bool {
 
 // due returns the followed rooms that this node should tick now, and records the attempt.
 func (fs *followers) due() []rotunda.RoomID {
+	if fs.cfg.ClockKnown != nil && !fs.cfg.ClockKnown() {
+		return nil
+	}
 	now, leap := fs.cfg.Now(), time.Duration(0)
 	if fs.cfg.Expiry != nil {
 		leap = fs.cfg.Expiry.Leap()

@@ -30,7 +30,7 @@ const banSweepEvery = 2 * time.Second
 func (n *Node) openPeople(s *services) (err error) {
 	s.people = people.New(people.Config{
 		Contact: n.cfg.Branding.ContactURL(),
-		Log:     s.log, Logger: n.logger, Outage: n.outbox("refusals", floods.Refusal), Disk: n.env.Files, Jobs: n.jobs,
+		Log:     s.log, Logger: n.logger, Outage: n.outbox("refusals", floods.Refusal), Disk: n.env.Files, Jobs: n.jobs, Now: n.mesh.Now,
 		Horizon:        func() time.Time { return s.expiry.Horizon().Time },
 		Announce:       func(t eventlog.Tail) { s.control.Announce(t) },
 		Available:      func() bool { return s.control.ProbeError() == nil },

@@ -17,6 +17,8 @@ const (
 	// settleMax limits the wait for the other conditions of readiness after the log has been read. The node then serves
 	// without them, because a seed may be down, or the log may accept no writes.
 	settleMax = 3 * time.Second
+	// clockDoubtMax limits the further wait of a node whose clock is far off, until it has learned the mesh's time.
+	clockDoubtMax = 30 * time.Second
 	// settlePoll is how often it checks them.
 	settlePoll = 20 * time.Millisecond
 )
@@ -36,6 +38,9 @@ func (n *Node) serveRooms(ctx context.Context) error {
 	}
 	deadline := time.Now().Add(settleMax)
 	for !n.settled(s) && time.Now().Before(deadline) && wait.Sleep(ctx, settlePoll) {
+		continue
+	}
+	for deadline = deadline.Add(clockDoubtMax); n.mesh.ClockInDoubt() && time.Now().Before(deadline) && wait.Sleep(ctx, settlePoll); {
 		continue
 	}
 	if s.rooms.Recover(ctx); ctx.Err() == nil {

@@ -136,7 +136,7 @@ func (n *Node) controlConfig(s *services) control.Config {
 		upstream = n.uplink.Command
 	}
 	return control.Config{
-		Log: people.Rooms(s.log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: s.residency, Now: n.mesh.Now, Upstream: upstream,
+		Log: people.Rooms(s.log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: s.residency, Now: n.mesh.Now, ClockKnown: n.Started, Upstream: upstream,
 		CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outbox("outbox", floods.OfflineDecision), Disk: n.env.Files,
 		Neighbours: &control.Neighbours{Members: n.mesh.Cores, Ask: n.mesh.Fetch, Announce: n.announce}, PeerEntries: s.peerEntries,
 		Retention: n.cfg.Retention(), Expiry: s.expiry,
@@ -184,7 +184,7 @@ func (n *Node) openAPI(s *services, stopping <-chan struct{}) (err error) {
 		PrivateAtCore: n.cfg.Rooms.PrivateAt == "core",
 		Creator:       api.Creator(n.cfg.Tokens.CreateRooms), Visibility: room.Visibility(n.cfg.Rooms.Visibility), Quality: n.quality(),
 		PublicURL: n.cfg.HTTP.PublicURL, Address: api.Behind(n.cfg.HTTP.Proxies()), Stopping: stopping,
-		Log: s.log, Ledger: s.ledger, Metrics: n.metrics, Logger: n.logger,
+		Log: s.log, Ledger: s.ledger, Now: n.mesh.Now, Metrics: n.metrics, Logger: n.logger,
 		Extensions: append([]api.Extension{routes.Extension()}, s.features.API()...),
 	})
 	n.openGateway(s)

@@ -18,8 +18,8 @@ const (
 	SkewMax = time.Second
 	// tolerance is the largest clock offset that is left uncorrected, in addition to the measurement error.
 	tolerance = 200 * time.Millisecond
-	// correctionMax is the largest offset that is corrected. It bounds the effect of a wrong clock on other nodes.
-	correctionMax = 10 * time.Minute
+	// PairMax is the largest offset by which one of only two clocks follows the other. It bounds the effect of a wrong clock.
+	PairMax = 10 * time.Minute
 )
 
 // Base is the wall-clock time, since 1970, that a clock showed when the local monotonic clock was zero.
@@ -29,6 +29,8 @@ type Base time.Duration
 func BaseOf(wall time.Time, elapsed time.Duration) Base {
 	return Base(time.Duration(wall.UnixNano()) - elapsed)
 }
+
+func (b Base) distance(other Base) time.Duration { return time.Duration(b - other).Abs() }
 
 // Sample is a measurement of another node's clock.
 type Sample struct {
@@ -43,21 +45,32 @@ func Measure(remote time.Time, elapsed, rtt time.Duration) Sample {
 }
 
 // Peers holds one sample for each other node. The zero value is a node without peers.
-type Peers struct{ sorted []Sample }
+type Peers struct {
+	sorted   []Sample
+	previous Base // of the mesh's time before these samples
+}
 
-// NewPeers takes ownership of samples.
-func NewPeers(samples []Sample) Peers {
+// Next returns the Peers that replace p. own is the current base of the local clock. Next takes ownership of samples.
+func (p Peers) Next(own Base, samples []Sample) Peers {
 	slices.SortFunc(samples, func(a, b Sample) int { return cmp.Compare(a.Base, b.Base) })
-	return Peers{samples}
+	return Peers{samples, own + Base(p.Correction(own))}
 }
 
 // Correction returns the duration to add to the local clock to get the median of all clocks, including the local one.
 // With an even number of clocks, the median is the later of the two middle clocks. The result is 0 if the offset is
-// within tolerance or exceeds correctionMax.
+// within tolerance.
+//
+// Two clocks that are more than PairMax apart have no majority. The one that is nearer to the mesh's previous time is then right.
 func (p Peers) Correction(own Base) time.Duration {
 	middle := (len(p.sorted) + 1) / 2
 	offset, uncertainty := p.distance(own, middle-1, middle)
-	if offset.Abs() <= tolerance+uncertainty || offset.Abs() > correctionMax {
+	if len(p.sorted) == 1 && own.distance(p.sorted[0].Base) > PairMax {
+		if other := p.sorted[0].Base; other.distance(p.previous) < own.distance(p.previous) {
+			return time.Duration(other - own)
+		}
+		return 0
+	}
+	if offset.Abs() <= tolerance+uncertainty {
 		return 0
 	}
 	return offset

@@ -9,6 +9,7 @@ import (
 )
 
 const (
+	h  = time.Hour
 	s  = time.Second
 	ms = time.Millisecond
 )
@@ -17,11 +18,14 @@ var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
 
 // peers returns samples of clocks that have the given offsets, measured over a symmetric network path.
 func peers(rtt time.Duration, offsets ...time.Duration) Peers {
-	var samples []Sample
+	return Peers{}.Next(BaseOf(noon, 0), measure(rtt, offsets...))
+}
+
+func measure(rtt time.Duration, offsets ...time.Duration) (samples []Sample) {
 	for _, o := range offsets {
 		samples = append(samples, Measure(noon.Add(o+rtt/2), rtt, rtt))
 	}
-	return NewPeers(samples)
+	return samples
 }
 
 func TestCorrectionAndSkew(t *testing.T) {
@@ -36,6 +40,11 @@ func TestCorrectionAndSkew(t *testing.T) {
 		{"ahead of the only peer", 0, peers(80*ms, -10*s), 0, 10 * s},
 		{"ahead of two", 10 * s, peers(80*ms, 0, 0), -10 * s, 10 * s},
 		{"one of two peers is wrong", 0, peers(80*ms, 10*s, 0), 0, 0},
+		{"hours ahead of two", 2 * h, peers(80*ms, 0, 0), -2 * h, 2 * h},
+		{"hours behind three", -2 * h, peers(80*ms, 0, 0, 0), 2 * h, -2 * h},
+		{"one of three peers is hours ahead", 0, peers(80*ms, 0, 2*h, 0), 0, 0},
+		{"stepped hours ahead of the only peer", 2 * h, peers(80*ms, 0), -2 * h, 2 * h},
+		{"stepped hours behind the only peer", -2 * h, peers(80*ms, 0), 2 * h, -2 * h},
 		{"within the error", -400 * ms, peers(600*ms, 0, 0), 0, -400 * ms},
 		{"the only peer is a day ahead", 0, peers(80*ms, 24*time.Hour), 0, -24 * time.Hour},
 	} {
@@ -43,6 +52,20 @@ func TestCorrectionAndSkew(t *testing.T) {
 		if correction, skew := c.peers.Correction(own), c.peers.Skew(own); correction != c.correction || skew != c.skew {
 			t.Errorf("%s: correction %v and skew %v, want %v and %v", c.name, correction, skew, c.correction, c.skew)
 		}
+	}
+}
+
+// A node that has started with a wrong clock keeps the majority's time when only one peer is left.
+func TestCorrectionOutlastsTheMajority(t *testing.T) {
+	own := BaseOf(noon.Add(2*h), 0)
+	p := Peers{}.Next(own, measure(0, 0, 0))
+	for range 2 {
+		if p = p.Next(own, measure(0, 0)); p.Correction(own) != -2*h {
+			t.Fatalf("correction %v, want -2h", p.Correction(own))
+		}
+	}
+	if got := p.Correction(BaseOf(noon, 0)); got != 0 {
+		t.Errorf("correction %v after the clock was set, want 0", got)
 	}
 }
 

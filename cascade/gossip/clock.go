@@ -3,18 +3,48 @@ package gossip
 import (
 	"time"
 
+	"rotunda"
 	"rotunda/cascade/clock"
 )
 
 // Correct converts a reading of time.Now to the mesh's time of day. It does not block or allocate.
+//
+// A corrected time has no monotonic reading, because Add would move that reading by the correction.
 func (g *Gossip) Correct(now time.Time) time.Time {
-	return now.Add(g.peerClocks().Correction(clock.BaseOf(now, now.Sub(g.started))))
+	if correction := g.peerClocks().Correction(g.clockBase(now)); correction != 0 {
+		return now.Round(0).Add(correction)
+	}
+	return now
 }
+
+func (g *Gossip) clockBase(now time.Time) clock.Base { return clock.BaseOf(now, now.Sub(g.started)) }
 
 // ClockSkew returns how far this node's clock is ahead of the other members' clocks.
 func (g *Gossip) ClockSkew() time.Duration {
+	return g.peerClocks().Skew(g.clockBase(time.Now()))
+}
+
+// ClockInDoubt reports whether this node's clock disagrees with the records of all live members, and too few pings have been
+// answered to correct it. That happens in the first seconds of a node whose clock is far off.
+func (g *Gossip) ClockInDoubt() bool {
 	now := time.Now()
-	return g.peerClocks().Skew(clock.BaseOf(now, now.Sub(g.started)))
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	cores, measured := 0, 0
+	for _, e := range g.sorted {
+		if !e.believed || !e.state().Up() {
+			continue
+		}
+		if now.Sub(time.UnixMilli(e.signed)).Abs() <= clock.PairMax {
+			return false
+		}
+		if !e.edge {
+			if cores++; e.clock != (clock.Sample{}) {
+				measured++
+			}
+		}
+	}
+	return measured < min(cores, 2)
 }
 
 // logSkew logs a message when this node's clock skew exceeds clock.SkewMax, and another when the skew is back within
@@ -37,17 +67,25 @@ func (g *Gossip) peerClocks() clock.Peers {
 	return clock.Peers{}
 }
 
-// publishClocks stores the clock samples of the live core nodes for Correct and ClockSkew. The caller holds g.mu.
+// publishClocks stores the clock samples of the live core nodes for Correct and ClockSkew. A node that has lost all of them keeps
+// its last samples for as long as it lists the dead. The caller holds g.mu.
 func (g *Gossip) publishClocks() {
 	var samples []clock.Sample
-	for _, e := range g.entries {
-		if !e.edge && e.clock != (clock.Sample{}) && e.state().Up() {
+	cores := 0
+	for _, e := range g.sorted {
+		if !e.believed || e.edge || e.state() == rotunda.Left {
+			continue
+		}
+		if cores++; e.clock != (clock.Sample{}) && e.state().Up() {
 			samples = append(samples, e.clock)
 		}
 	}
-	if g.self.Edge { // even a single core node outvotes the local clock
+	if len(samples) == 0 && cores > 0 {
+		return
+	}
+	if g.self.Edge && len(samples) == cores { // even a single core node outvotes the local clock
 		samples = append(samples, samples...)
 	}
-	peers := clock.NewPeers(samples)
+	peers := g.peerClocks().Next(g.clockBase(time.Now()), samples)
 	g.clocks.Store(&peers)
 }

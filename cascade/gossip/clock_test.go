@@ -2,10 +2,12 @@ package gossip_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rotunda"
 	"rotunda/cascade/peerauth/certtest"
+	"rotunda/internal/clocktest"
 )
 
 // A node whose clock is behind its peer's reports the skew and uses the peer's time until the peer leaves.
@@ -24,4 +26,38 @@ func TestClockFollowsPings(t *testing.T) {
 	})
 	b.stop()
 	until(t, "a uses its own clock", func() bool { return a.ClockSkew() == 0 && correction() == 0 })
+}
+
+// A step of the local clock changes neither the mesh's time nor the durations that are measured with it.
+func TestStepIsCorrected(t *testing.T) {
+	t.Parallel() // the test mostly waits
+	ca := certtest.NewCA()
+	a := start(t, member(ca, "eu", "a"))
+	b := start(t, member(ca, "us", "b"), a.Address())
+	until(t, "b alive", a.sees("b", rotunda.Alive))
+	if err := a.ReceiveAck(b.Gossip, 0); err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []time.Duration{2 * time.Hour, -2 * time.Hour} {
+		now := time.Now()
+		if moved := a.Correct(clocktest.Stepped(now, step)).Sub(a.Correct(now)); moved.Abs() > time.Second {
+			t.Errorf("a step of %v moves the mesh's time by %v", step, moved)
+		}
+	}
+}
+
+// A node that finds only records from another time doubts its clock until it has measured the others.
+func TestClockInDoubt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		world, ca := newWorld(t), certtest.NewCA()
+		b, _ := startOn(t, world, "10.0.0.2", member(ca, "us", "b"))
+		if _, err := b.AnnounceAhead(2 * time.Hour); err != nil {
+			t.Fatal(err)
+		}
+		until(t, "b has announced itself", func() bool { return b.Announced() })
+		a, _ := startOn(t, world, "10.0.0.1", member(ca, "eu", "a"), b.Address())
+		until(t, "a doubts its clock", a.ClockInDoubt)
+		until(t, "a has measured b's clock", func() bool { return !a.ClockInDoubt() })
+	})
 }

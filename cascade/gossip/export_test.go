@@ -65,3 +65,10 @@ func (g *Gossip) ReceiveReturned(raw []byte, signer *Gossip) {
 	h, _ := parseHello(signer.hello)
 	g.overtake(raw, []hello{h})
 }
+
+// Announced reports whether no announcement is forced.
+func (g *Gossip) Announced() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return !g.schedule.at.IsZero()
+}

@@ -160,6 +160,7 @@ func (g *Gossip) forget(now time.Time) {
 			delete(g.entries, id)
 			g.sorted = slices.DeleteFunc(g.sorted, func(other *entry) bool { return other == e })
 			g.routes.forget(e.address)
+			g.publishClocks()
 			gone = append(gone, id)
 		}
 	}

@@ -60,7 +60,7 @@ func (h Holder) exempt(id rotunda.RoomID) bool {
 type Request struct {
 	Holder
 	Transport Transport
-	Until     time.Time // when the access expires; zero: it does not
+	Until     time.Time // when the access expires, by Control.Now; zero: it does not
 	// Rule, if not nil, returns why a state of the room does not allow this access. It must not block.
 	Rule func(*room.State) error
 }

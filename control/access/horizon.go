@@ -18,7 +18,7 @@ func (r *Registry) Horizon(s *room.State, h Holder, stay room.Stay) time.Time {
 	if h.Claims.Administers(s.ID) || h.Claims.Caption || h.Visitor.Inspecting {
 		return time.Time{}
 	}
-	now, u := time.Now(), h.Claims.User
+	now, u := r.control.Now(), h.Claims.User
 	h.Visitor.User, stay.TokenIssued = u, h.Claims.Issued
 	return slices.MaxFunc([]time.Time{
 		s.Horizon(now, h.Visitor, stay), r.bans.liftedAt(now, room.Bar{User: u}), r.bans.liftedAt(now, room.Bar{User: u, Host: s.Owner()}),
@@ -34,7 +34,7 @@ func (r *Registry) trackBans() {
 	for _, b := range r.people.Bans() {
 		active[room.Bar{User: b.User}] = true
 	}
-	r.bans.update(time.Now(), active)
+	r.bans.update(r.control.Now(), active)
 }
 
 // banHistory holds the bans that this node has seen. A mesh-wide ban has no host.

@@ -91,7 +91,7 @@ func (r *Registry) Open(s *room.State, q Request) (*Lease, error) {
 	if !q.Until.IsZero() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.expiry = time.AfterFunc(time.Until(q.Until), func() { l.lose(Loss{Err: tokenError{token.ErrExpired}}) })
+		l.expiry = time.AfterFunc(q.Until.Sub(r.control.Now()), func() { l.lose(Loss{Err: tokenError{token.ErrExpired}}) })
 	}
 	return l, nil
 }

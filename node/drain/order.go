@@ -48,7 +48,7 @@ func (r Request) Entry() audit.Entry {
 	return e
 }
 
-// Order is an accepted Request, as it is sent to its node.
+// Order is an accepted Request, as it is sent to its node. Between nodes, it has the mesh's time.
 type Order struct {
 	Node   rotunda.NodeID `json:"node"`
 	Until  time.Time      `json:"until"` // zero cancels the drain
@@ -99,7 +99,11 @@ func (d *Drainer) Submit(ctx context.Context, r Request, accepted func()) (Order
 		d.submit(o)
 		return o, nil
 	}
-	return o, d.cfg.Floods.Send(floods.Drain, o)
+	sent := o
+	if sent.Given = d.cfg.Mesh.Correct(o.Given); !r.Cancel {
+		sent.Until = sent.Given.Add(r.Deadline)
+	}
+	return o, d.cfg.Floods.Send(floods.Drain, sent)
 }
 
 // Leave drains this node with force, and stops it shortly after the timeout at the latest. With keepDisk, it hands over no recordings.
@@ -129,6 +133,7 @@ func (d *Drainer) submit(o Order) {
 
 // receive accepts an order that another node has flooded. Any node of the mesh may send one (ADR 7).
 func (d *Drainer) receive(by peerauth.Peer, o Order) {
+	o.Given, o.Until = d.cfg.Mesh.Local(o.Given), d.cfg.Mesh.Local(o.Until)
 	switch age := time.Since(o.Given); {
 	case o.Node != d.cfg.Node:
 	case age > time.Since(d.began):

@@ -48,7 +48,7 @@ func (g *Gateway) admit(ctx context.Context, edge peerauth.Peer, v api.EdgeVisit
 	if s.Phase == room.Ended || !g.cfg.API.StillAdmits(s, h) {
 		return a, errors.New("the room admits no new session") // the edge passes the request on, and the client gets the reason
 	}
-	message, err := json.Marshal(ticket{edge.ID, v.Room, h, time.Now()})
+	message, err := json.Marshal(ticket{edge.ID, v.Room, h, g.cfg.Mesh.Now()})
 	if err == nil {
 		a.Ticket, err = peerauth.Seal(g.cfg.Identity().Certificate, ticketContext, message)
 	}
@@ -64,7 +64,7 @@ func (g *Gateway) validHolder(ctx context.Context, edge peerauth.Peer, id rotund
 		if err != nil || signer.Edge || g.cfg.Mesh.Revoked(signer.ID) || json.Unmarshal(message, &t) != nil || t.Edge != edge.ID || t.Room != id {
 			continue
 		}
-		if time.Since(t.Issued) < ticketLife && g.cfg.API.TargetsIn(id) == api.AllNodes && g.admits(ctx, id, t.Holder) {
+		if g.cfg.Mesh.Now().Sub(t.Issued) < ticketLife && g.cfg.API.TargetsIn(id) == api.AllNodes && g.admits(ctx, id, t.Holder) {
 			return t.Holder, nil
 		}
 	}
@@ -74,5 +74,5 @@ func (g *Gateway) validHolder(ctx context.Context, edge peerauth.Peer, id rotund
 // admits reports whether a room still admits the client of a ticket.
 func (g *Gateway) admits(ctx context.Context, id rotunda.RoomID, h access.Holder) bool {
 	s, err := g.cfg.Control.Get(ctx, id)
-	return err == nil && (s.Phase != room.Ended || time.Since(s.EndedAt) < endedGrace) && g.cfg.API.StillAdmits(s, h)
+	return err == nil && (s.Phase != room.Ended || g.cfg.Mesh.Now().Sub(s.EndedAt) < endedGrace) && g.cfg.API.StillAdmits(s, h)
 }

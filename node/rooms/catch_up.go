@@ -58,7 +58,7 @@ func (rs *Rooms) CatchUp(ctx context.Context, id rotunda.RoomID, q live.CatchUpQ
 		defer rs.rewinds.streams.Add(-1)
 		ctx, cancel := context.WithTimeout(ctx, catchUpMax)
 		defer cancel()
-		since := slices.MaxFunc([]time.Time{q.Since, time.Now().Add(-egress.RewindMax), r.audioHorizon(s, q.Reader)}, time.Time.Compare)
+		since := slices.MaxFunc([]time.Time{rs.cfg.Mesh.Local(q.Since), time.Now().Add(-egress.RewindMax), r.audioHorizon(s, q.Reader)}, time.Time.Compare)
 		leave := r.addReader(q.Reader, true)
 		defer time.AfterFunc(readerMin, leave)
 		r.streamCatchUp(ctx, d, since, send)
@@ -67,7 +67,7 @@ func (rs *Rooms) CatchUp(ctx context.Context, id rotunda.RoomID, q live.CatchUpQ
 
 // streamCatchUp sends the records of a program since a time, until the room ends, ctx ends or send fails.
 func (r *server) streamCatchUp(ctx context.Context, d *delivery, since time.Time, send func([]byte) error) {
-	cursor := egress.Cursor{Since: since}
+	cursor := egress.Cursor{Since: since, Correct: r.cfg.Mesh.Correct}
 	var b []byte
 	var renewed time.Time
 	for ended := false; r.life.Err() == nil; {
@@ -76,10 +76,10 @@ func (r *server) streamCatchUp(ctx context.Context, d *delivery, since time.Time
 			renewed, ended = now, r.keepProgram(d, keepForStream)
 		}
 		if b, current = d.rewind.appendRecords(b[:0], &cursor); current && ended {
-			_ = send(egress.AppendRecord(b, now, 0, egress.RecordEnded, nil)) // the stream ends in any case
+			_ = send(egress.AppendRecord(b, cursor.Correct(now), 0, egress.RecordEnded, nil)) // the stream ends in any case
 			return
 		} else if current {
-			b, wait = egress.AppendRecord(b, now, 0, egress.RecordCurrent, nil), currentEvery
+			b, wait = egress.AppendRecord(b, cursor.Correct(now), 0, egress.RecordCurrent, nil), currentEvery
 		}
 		if send(b) != nil {
 			return
@@ -101,7 +101,7 @@ func (r *server) expectReturn(p *player, s *media.Session) {
 	if r.absent.sessions == nil {
 		r.absent.sessions = map[string]room.Stay{}
 	}
-	r.absent.sessions[s.ID()] = room.Stay{Since: p.joined.Truncate(time.Millisecond), Until: time.Now()}
+	r.absent.sessions[s.ID()] = room.Stay{Since: r.cfg.Mesh.Correct(p.joined).Truncate(time.Millisecond), Until: r.cfg.Mesh.Now()}
 	r.mu.Unlock()
 	r.keepProgram(p.delivery, egress.RewindMax)
 }
@@ -111,7 +111,7 @@ func (r *server) wasListening(session string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	stay, ok := r.absent.sessions[session]
-	return ok && time.Since(stay.Until) <= egress.RewindMax
+	return ok && r.cfg.Mesh.Now().Sub(stay.Until) <= egress.RewindMax
 }
 
 // keepProgram keeps the room served and a program subscribed for a while, even without listeners. It reports whether the room has ended.
@@ -142,7 +142,7 @@ func (r *server) keepProgram(d *delivery, length time.Duration) (ended bool) {
 // releaseAbsentees forgets expired sessions, and calls release once no program is kept.
 func (r *server) releaseAbsentees(release func()) {
 	r.mu.Lock()
-	maps.DeleteFunc(r.absent.sessions, func(_ string, stay room.Stay) bool { return time.Since(stay.Until) > egress.RewindMax })
+	maps.DeleteFunc(r.absent.sessions, func(_ string, stay room.Stay) bool { return r.cfg.Mesh.Now().Sub(stay.Until) > egress.RewindMax })
 	left := time.Until(r.absent.until)
 	if left <= 0 {
 		r.absent = absentees{}

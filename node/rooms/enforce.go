@@ -207,16 +207,10 @@ func restricted(before *room.State, c control.Change) map[decision]time.Time {
 func (r *server) withholdRemoved(c control.Change) {
 	now := time.Now()
 	for _, e := range append(slices.Clip(c.OfflineEvents), c.Event) {
-		if ssrc := r.state.SSRC(e.User); e.Type == room.EventRemoved && ssrc != 0 && now.Sub(e.At) < historyAge {
+		if ssrc := r.state.SSRC(e.User); e.Type == room.EventRemoved && ssrc != 0 && r.cfg.Mesh.Correct(now).Sub(e.At) < historyAge {
 			r.withholdFromRewind(now, ssrc)
 		}
 	}
-}
-
-// clockAhead returns how far this node's clock is ahead of the mesh's time.
-func (r *server) clockAhead() time.Duration {
-	now := time.Now()
-	return now.Sub(r.cfg.Mesh.Correct(now))
 }
 
 // historyAge is the age from which a decision is applied without being measured.
@@ -229,7 +223,7 @@ func (r *server) enforce(was *room.State, c control.Change) {
 	mics := map[rotunda.UserID]*mic{}
 	players := r.receivers.users()
 	for d, decided := range restricted(was, c) {
-		decided = decided.Add(r.clockAhead()) // from the mesh's time to this node's clock
+		decided = r.cfg.Mesh.Local(decided)
 		m := r.mics[d.user]
 		if (m != nil || len(players) > 0) && time.Since(decided) < historyAge && r.enforced.markSeen(d) {
 			before = append(before, &watch{user: d.user, ssrc: c.State.SSRC(d.user), decided: decided})
@@ -237,7 +231,7 @@ func (r *server) enforce(was *room.State, c control.Change) {
 		}
 	}
 	if c.Event.Type == room.EventUnmuted {
-		r.enforced.finish(time.Now(), c.Event.User, c.Event.At)
+		r.enforced.finish(time.Now(), c.Event.User, r.cfg.Mesh.Local(c.Event.At))
 	}
 	r.reconcile()
 	r.withholdRemoved(c)

@@ -117,6 +117,7 @@ func (rs *Rooms) LastWords(id rotunda.RoomID, user rotunda.UserID, since time.Ti
 	if b == nil || time.Since(b.newest()) > lastWordsLife {
 		return live.Rewound{}, nil
 	}
+	since = rs.cfg.Mesh.Local(since)
 	kept := b.audio.replay(b.newest(), live.RewindQuery{Last: egress.RewindMax})
 	return encodeRewind(slices.DeleteFunc(kept, func(k egress.Kept) bool { return k.At.Before(since) }))
 }

@@ -277,6 +277,7 @@ func (h *home) WriteFrame(f *rotunda.Frame) {
 		return
 	}
 	h.metrics.MixedFrames.Inc()
+	f.Origin = rotunda.Micros(h.timeline.at(h.now)) // the mixer knows only this node's clock
 	h.pub.Write(f)
 	for i := range f.Sources.Len() {
 		h.countTalk(f.Sources.At(i))

@@ -76,7 +76,7 @@ func (h *home) openChannel(language string) (*channel, error) {
 	c, base := &channel{language: language, pub: pub}, h.lastChannelSeq()
 	c.mixer = mix.New(mix.Options{}, opus.Codecs(), rotunda.FrameWriterFunc(func(f *rotunda.Frame) {
 		if h.role.MayWrite(h.now, f.Sources.Len() == 0) {
-			f.Seq += base
+			f.Seq, f.Origin = f.Seq+base, rotunda.Micros(h.timeline.at(h.now))
 			h.channelSeq = max(h.channelSeq, f.Seq)
 			h.metrics.MixedFrames.Inc()
 			pub.Write(f)

@@ -72,7 +72,7 @@ func (r *server) resume(ctx context.Context, m *mic) {
 		if state == nil {
 			return
 		}
-		_, err := state.Decide(time.Now(), m.actor, cmd)
+		_, err := state.Decide(r.cfg.Mesh.Now(), m.actor, cmd)
 		if err == nil && r.cfg.partition().Isolated {
 			continue
 		}

@@ -168,7 +168,7 @@ func (r *server) prepareMic(ctx context.Context, a room.Actor, replaces string) 
 		return nil, cmd, err
 	}
 	state, err := r.decide(ctx, func(s *room.State) error {
-		if _, err := s.Decide(time.Now(), a, cmd); err != nil {
+		if _, err := s.Decide(r.cfg.Mesh.Now(), a, cmd); err != nil {
 			return fmt.Errorf("%s may not speak: %w", a.User, err)
 		}
 		return nil

@@ -37,7 +37,7 @@ func (rs *Rooms) ReadCaptions(s *room.State, c live.Reader) (horizon time.Time, 
 
 // horizon returns the time since which a client has been allowed to listen. Everything that is served from a buffer starts there.
 func (r *server) horizon(s *room.State, c live.Reader) time.Time {
-	stay := room.Stay{Since: r.audience.Since(c.Claims.User), Until: time.Now()}
+	stay := room.Stay{Since: r.audience.Since(c.Claims.User), Until: r.cfg.Mesh.Now()}
 	if stay.Since.IsZero() {
 		r.mu.Lock()
 		stay = r.absent.sessions[c.Session]
@@ -47,9 +47,9 @@ func (r *server) horizon(s *room.State, c live.Reader) time.Time {
 	return r.cfg.Access.Horizon(s, c.Holder, stay)
 }
 
-// audioHorizon is like horizon, for the times at which packets arrived.
+// audioHorizon is like horizon, for the times at which packets arrived by this node's clock.
 func (r *server) audioHorizon(s *room.State, c live.Reader) time.Time {
-	return r.horizon(s, c).Add(inFlight)
+	return r.cfg.Mesh.Local(r.horizon(s, c)).Add(inFlight)
 }
 
 // addReader adds a client to the room's list of listeners and its attendance, until leave is called.
@@ -78,7 +78,7 @@ func (r *server) addReader(c live.Reader, counted bool) (leave func()) {
 
 // addDownloader is like addReader for a client that has fetched a file. It stays until the file has played or it loses access.
 func (r *server) addDownloader(s *room.State, c live.Reader, counted bool, length time.Duration) error {
-	lease, err := r.cfg.Access.Open(s, access.Request{Holder: c.Holder, Transport: access.Rewind, Until: time.Now().Add(length + readerMin)})
+	lease, err := r.cfg.Access.Open(s, access.Request{Holder: c.Holder, Transport: access.Rewind, Until: r.cfg.Mesh.Now().Add(length + readerMin)})
 	if err == nil {
 		leave := r.addReader(c, counted)
 		lease.Bind(func(access.Loss) { leave() })

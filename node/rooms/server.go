@@ -189,7 +189,7 @@ func (r *server) catchUp(s *room.State) *room.State {
 
 // countTurn records a finished speaking turn in the metrics. Only the room's home does so, to count each turn once.
 func (r *server) countTurn(c control.Change) {
-	if c.Before == nil || c.State.Home != r.cfg.Node || time.Since(c.Event.At) > historyAge {
+	if c.Before == nil || c.State.Home != r.cfg.Node || r.cfg.Mesh.Now().Sub(c.Event.At) > historyAge {
 		return
 	}
 	if ratio, end, ok := room.TurnOver(c.Before, c.Event); ok {

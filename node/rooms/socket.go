@@ -183,7 +183,7 @@ func (rs *Rooms) applyGrant(ctx context.Context, r *server, actor room.Actor) er
 		return err
 	}
 	actor.Barred = rs.cfg.Control.Barred(state.Owner(), actor.User)
-	if events, _ := state.Decide(time.Now(), actor, room.Claim{}); len(events) == 0 {
+	if events, _ := state.Decide(r.cfg.Mesh.Now(), actor, room.Claim{}); len(events) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, activateMicTimeout)

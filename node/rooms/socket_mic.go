@@ -93,7 +93,7 @@ func (s *Socket) prepareMic(ctx context.Context, r *server) (err error) {
 		if !cmd.Reconnect {
 			cmd.Device.After = state.MicEpoch(s.actor.User)
 		}
-		if _, err := state.Decide(time.Now(), s.actor, *cmd); errors.Is(err, room.ErrReplaced) {
+		if _, err := state.Decide(r.cfg.Mesh.Now(), s.actor, *cmd); errors.Is(err, room.ErrReplaced) {
 			return err
 		}
 		return nil // a user who is not on stage may still listen

@@ -27,7 +27,7 @@ func remoteRoutes(r *api.Router) { new(Hooks).extension().Routes(r) }
 func open(h *feature.Host) (feature.Feature, error) {
 	hooks := New(Config{
 		Log: h.Log, Rooms: h.Control, Node: h.Config.ID, ServesRestricted: len(h.RegionSecrets()) > 0, Members: h.Mesh.Cores,
-		Jobs:    h.Jobs,
+		Jobs: h.Jobs, Now: h.Mesh.Now,
 		Network: h.Env.Network, Proxy: h.Env.Network.Proxy, Encode: feed.Message, Dependencies: h.Dependencies, Metrics: h.Metrics, Logger: h.Logger,
 	})
 	return feature.Feature{

@@ -27,6 +27,8 @@ func AppendRecord(dst []byte, at time.Time, timestamp uint32, level uint8, paylo
 // Cursor reads each packet of a Ring once, in order of arrival, while the ring grows.
 type Cursor struct {
 	Since time.Time // packets that arrived earlier are skipped
+	// Correct, if not nil, converts a time of arrival to the time of its record.
+	Correct func(time.Time) time.Time
 
 	piece uint64
 	entry int
@@ -44,7 +46,7 @@ func (c *Cursor) Append(dst []byte, r *Ring) (_ []byte, current bool) {
 		q := r.piece(c.piece)
 		for ; c.entry < len(q.entries); c.entry++ {
 			if e := &q.entries[c.entry]; e.length > 0 && !q.arrival(e).Before(c.Since) {
-				dst = AppendRecord(dst, q.arrival(e), e.timestamp, e.level, e.payload(q.bytes))
+				dst = AppendRecord(dst, c.recordTime(q.arrival(e)), e.timestamp, e.level, e.payload(q.bytes))
 			}
 		}
 		if q == &r.open {
@@ -52,4 +54,11 @@ func (c *Cursor) Append(dst []byte, r *Ring) (_ []byte, current bool) {
 		}
 	}
 	return dst, true
+}
+
+func (c *Cursor) recordTime(arrival time.Time) time.Time {
+	if c.Correct == nil {
+		return arrival
+	}
+	return c.Correct(arrival)
 }

@@ -54,7 +54,7 @@ func (a *Room) ConnectSocket(ctx context.Context, user rotunda.UserID, name stri
 	if separateVoices {
 		cmd.Access = room.BotVoices
 	}
-	if _, err := state.Decide(time.Now(), room.Actor{System: true}, cmd); err != nil {
+	if _, err := state.Decide(a.cfg.Mesh.Now(), room.Actor{System: true}, cmd); err != nil {
 		return nil, err
 	}
 	disconnect = a.addBot(user, name, cmd.Access)

@@ -15,8 +15,8 @@ const returnMax = 30 * time.Second
 
 // stay is a user's uninterrupted presence on this node.
 type stay struct {
-	since  time.Time
-	inside bool // whether the user counts as in the room; false outside a locked room or before the start
+	since  time.Time // by the mesh's time, like the room's log
+	inside bool      // whether the user counts as in the room; false outside a locked room or before the start
 	// greeted is set if the user was in the room when it was last refreshed.
 	greeted bool
 }
@@ -32,7 +32,7 @@ func (a *Room) Attend(who live.Attendee) (leave func()) {
 	defer a.mu.Unlock()
 	a.followers[f] = struct{}{}
 	a.dirty.Store(true)
-	a.beginStay(time.Now(), who.User)
+	a.beginStay(who.User)
 	return sync.OnceFunc(func() {
 		removeBot()
 		a.mu.Lock()
@@ -44,9 +44,9 @@ func (a *Room) Attend(who live.Attendee) (leave func()) {
 
 // beginStay records when u joined. It runs immediately, not at the next presence report, so that u counts as inside if
 // the room is locked in between. The caller holds a.mu.
-func (a *Room) beginStay(now time.Time, u rotunda.UserID) {
+func (a *Room) beginStay(u rotunda.UserID) {
 	if _, known := a.stays[u]; !known && u != "" {
-		a.stays[u] = stay{since: now}
+		a.stays[u] = stay{since: a.cfg.Mesh.Now()}
 		a.dirty.Store(true)
 	}
 }
@@ -55,7 +55,7 @@ func (a *Room) beginStay(now time.Time, u rotunda.UserID) {
 func (a *Room) Arrive(u rotunda.UserID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.beginStay(time.Now(), u)
+	a.beginStay(u)
 }
 
 // Since returns when u's current stay began, or zero if u is not here.
@@ -146,7 +146,7 @@ func (a *Room) updateStays(now time.Time, here map[rotunda.UserID]bool, refreshe
 			continue
 		}
 		if !known {
-			s.since = now
+			s.since = a.cfg.Mesh.Correct(now)
 		}
 		s.inside = inside
 		a.stays[u] = s
