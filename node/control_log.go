@@ -40,6 +40,7 @@ func (n *Node) openLog(ctx context.Context) (env.Log, error) {
 	if n.env.OpenLog != nil {
 		return n.env.OpenLog(ctx)
 	}
+	n.names.ServeDefaultResolver()
 	c := n.logConfig()
 	if len(c.Endpoints) == 0 {
 		empty, err := c.Empty()

@@ -42,6 +42,7 @@ func (n *Node) registerProblems() {
 	l.Register(problem.Capacity, func() []string {
 		return []string{n.media.Uplink().Problem(), n.memoryProblem(), n.sockets.refusals.Problem()}
 	})
+	l.Register(problem.DNS, n.names.Problems)
 	l.RegisterOne(problem.Clock, n.leapProblem)
 	l.Register(problem.HTTPS, n.certs.Missing)
 	l.Register(problem.Certificate, func() []string {

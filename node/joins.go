@@ -18,10 +18,10 @@ func (n *Node) openJoins(cfg config.Config) {
 	latest := func() config.Config { return n.withControl(n.settings.Load().cfg) }
 	n.joins = join.New(join.Config{
 		Config: n.cfg, Latest: latest, Identity: n.certs.Identity, Mesh: n.mesh,
-		Members: n.members.List, Network: n.env.Network, Revoked: n.mesh.Revoked, Metrics: n.metrics, Logger: n.logger,
+		Members: n.members.List, Network: n.names, Revoked: n.mesh.Revoked, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.shared = meshsettings.New(meshsettings.Config{
-		Process: n.opts.Process, Config: cfg, Latest: latest, Identity: n.certs.Identity, Mesh: n.mesh, Joins: n.joins, Network: n.env.Network,
+		Process: n.opts.Process, Config: cfg, Latest: latest, Identity: n.certs.Identity, Mesh: n.mesh, Joins: n.joins, Network: n.names,
 		Started: n.ready, Restart: n.drain.Restart, Logger: n.logger,
 		LogTrustStale: n.logTrustStale, ReloadLogTrust: n.reloadLogTrust, ReleaseVote: n.releaseVote, LockTable: n.lockTable,
 		Ready: func() bool {

@@ -36,7 +36,7 @@ func (n *Node) openMesh() error {
 	n.mesh, err = cascade.New(cascade.Config{
 		Self: n.self(), Certificate: id.Certificate, Roots: id.Roots, Conn: links,
 		Gossip: gossip.Config{
-			Network: n.env.Network, Listen: n.cfg.Gossip.Listen, Advertise: n.cfg.Gossip.Advertise, Keys: gossipKeys,
+			Network: n.names, Listen: n.cfg.Gossip.Listen, Advertise: n.cfg.Gossip.Advertise, Keys: gossipKeys,
 			Label: n.cfg.Gossip.Label, Seeds: n.cfg.Gossip.Seeds, MoreSeeds: func() []string { return n.settings.Load().cfg.Gossip.Seeds },
 			Hold: n.unique.Cleared(),
 		},

@@ -28,6 +28,7 @@ import (
 	"rotunda/control/outbox"
 	"rotunda/internal/dependency"
 	"rotunda/internal/jobstatus"
+	"rotunda/internal/network"
 	"rotunda/internal/problem"
 	"rotunda/internal/wait"
 	"rotunda/internal/watchdog"
@@ -87,6 +88,7 @@ type Node struct {
 	certs        *tlsreload.Store
 	isEdge       bool // according to the certificate at startup
 	regionKeys   regionKeys
+	names        *network.Cache // the network for the traffic within the mesh
 	sockets      sockets
 	media        *media.Server
 	mesh         *cascade.Mesh
@@ -152,6 +154,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	n.names = n.openNames()
 	if err := n.openSockets(); err != nil {
 		return nil, errors.Join(err, n.closeSockets())
 	}
@@ -172,6 +175,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 
 // Run serves until ctx ends or the node has been drained. After drain.ErrRestart, the caller must start a new node.
 func (n *Node) Run(ctx context.Context) error {
+	defer n.names.Close()
 	// The media server stops last, so that it can notify the clients of the sessions that end.
 	mediaCtx, stopMedia := context.WithCancel(context.WithoutCancel(ctx))
 	mediaDone := make(chan error, 1)
@@ -184,7 +188,7 @@ func (n *Node) Run(ctx context.Context) error {
 		func(ctx context.Context) error { return n.members.Run(ctx, n.ready, n.publishHealth) },
 		func(ctx context.Context) error { return n.joins.Run(ctx, n.sockets.joins) },
 		n.shared.Run, n.monitor.Run, n.peers.Run, n.tasks.Run, n.refreshCandidates, n.watchCertificates, n.watchEtcd, n.monitorDisks,
-		n.watchLogRisk, n.runServices,
+		n.watchLogRisk, n.names.Run, n.runServices,
 	)
 	stopMedia()
 	err = errors.Join(err, <-mediaDone)

@@ -65,7 +65,7 @@ func (n *Node) openMedia() error {
 	}
 	s := &n.sockets
 	_, tlsPort := webserver.PublicTLS(n.cfg)
-	s.candidates, err = candidates.New(n.env.Network, n.cfg, udp.LocalAddr().(*net.UDPAddr).AddrPort(), tcpAddress(s.web).Addr(), tlsPort)
+	s.candidates, err = candidates.New(n.names, n.cfg, udp.LocalAddr().(*net.UDPAddr).AddrPort(), tcpAddress(s.web).Addr(), tlsPort)
 	if err == nil {
 		n.media, err = media.New(media.Config{
 			Conn: udp, TCP: tcp, Addresses: s.candidates.Offered(), CPU: n.env.CPU, Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
@@ -84,7 +84,7 @@ func (n *Node) openMedia() error {
 
 // refreshCandidates keeps the media addresses up to date until ctx ends.
 func (n *Node) refreshCandidates(ctx context.Context) error {
-	if err := candidates.Check(ctx, n.env.Network, n.cfg); err != nil && ctx.Err() == nil {
+	if err := candidates.Check(ctx, n.names, n.cfg); err != nil && ctx.Err() == nil {
 		n.logger.Warn("offering only the machine's interface addresses for media", "why", err)
 	}
 	return n.sockets.candidates.Refresh(ctx, n.media, n.logger)
@@ -92,6 +92,7 @@ func (n *Node) refreshCandidates(ctx context.Context) error {
 
 // closeSockets closes the sockets opened by openSockets. It is used if the node fails to start.
 func (n *Node) closeSockets() error {
+	n.names.Close()
 	var errs []error
 	for _, l := range []net.Listener{n.sockets.admin, n.sockets.metrics, n.sockets.web, n.sockets.joins} {
 		if l != nil {

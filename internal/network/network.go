@@ -57,6 +57,9 @@ func OrSystem(n Network) Network {
 
 type system struct{}
 
+// resolver is like net.DefaultResolver, but no Cache serves it.
+var resolver net.Resolver
+
 func (system) Listen(address string) (net.Listener, error) { return net.Listen("tcp", address) }
 
 func (system) ListenPacket(address string) (net.PacketConn, error) {
@@ -64,7 +67,7 @@ func (system) ListenPacket(address string) (net.PacketConn, error) {
 }
 
 func (system) Dial(ctx context.Context, address string, opts DialOptions) (net.Conn, error) {
-	d := net.Dialer{Timeout: opts.Timeout, KeepAlive: opts.KeepAlive}
+	d := net.Dialer{Timeout: opts.Timeout, KeepAlive: opts.KeepAlive, Resolver: &resolver}
 	if opts.Allow != nil {
 		d.Control = func(_, resolved string, _ syscall.RawConn) error {
 			a, err := netip.ParseAddrPort(resolved)
@@ -78,7 +81,7 @@ func (system) Dial(ctx context.Context, address string, opts DialOptions) (net.C
 }
 
 func (system) LookupIP(ctx context.Context, host string) ([]netip.Addr, error) {
-	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	found, err := resolver.LookupNetIP(ctx, "ip", host)
 	if hostname, _ := os.Hostname(); shadowed(host, hostname, found) {
 		return unshadow(ctx, host, found, nameServers())
 	}

@@ -22,6 +22,7 @@ const (
 	LogUnavailable Kind = "log_unavailable"
 	LogStorage     Kind = "log_storage"
 	LogAtRisk      Kind = "log_at_risk"
+	DNS            Kind = "dns"
 	LinkDown       Kind = "link_down"
 	Capacity       Kind = "capacity"
 	LinkImpaired   Kind = "link_impaired"
@@ -42,7 +43,7 @@ const (
 
 // Kinds lists the kinds that a node reports, beginning with what users experience.
 var Kinds = []Kind{
-	Stalled, Unhealthy, Audio, Isolated, LogSplit, LogUnavailable, LogStorage, LogAtRisk, LinkDown, Capacity, LinkImpaired, Settings,
+	Stalled, Unhealthy, Audio, Isolated, LogSplit, LogUnavailable, LogStorage, LogAtRisk, DNS, LinkDown, Capacity, LinkImpaired, Settings,
 	HTTPS, Certificate, Expiry, Clock, Gossip, Dependency, Webhook, Maintenance, Budget, Backup,
 }
 

@@ -22,7 +22,6 @@ const (
 	offeredMax      = 16              // maximum number of addresses in an SDP answer (see node/media)
 	interfacesEvery = 5 * time.Second // how often to list the machine's addresses, which change with its network
 	resolveEvery    = time.Minute     // how often to resolve host
-	resolveTimeout  = 3 * time.Second // timeout of a DNS lookup
 )
 
 // Addresses holds what is known about the addresses of this node's media port.
@@ -163,8 +162,6 @@ func (p *Addresses) resolve(ctx context.Context) error {
 	if _, err := netip.ParseAddr(p.host); p.host == "" || err == nil || len(p.advertise) > 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
-	defer cancel()
 	found, err := p.network.LookupIP(ctx, p.host)
 	if err != nil {
 		return fmt.Errorf("host: %w", err)
