@@ -375,3 +375,36 @@ func TestDamagedStartChild(t *testing.T) {
 	got, why := plant(t, clean).look(ctx, l)
 	fmt.Printf("fate: %s: %s\n", [...]string{"harmless", "named", "silent"}[got], why)
 }
+
+// The error of a single node whose files are damaged names the cause and the remedy.
+func TestSoleCopyDamaged(t *testing.T) {
+	sound := t.TempDir()
+	l := open(t, Config{Name: "one", DataDir: sound})
+	eventlogtest.Stream(t, l, "room", 40)
+	if err := l.Close(); err != nil {
+		t.Fatal(err)
+	}
+	const store, wal = "snap/db", "wal/0000000000000000-0000000000000000.wal"
+	for _, c := range []struct {
+		file string
+		damage
+	}{{store, damage{at: 0}}, {store, damage{at: 12288}}, {wal, damage{at: 0}}, {wal, damage{at: 2000, bit: 0xff}}} {
+		dir := t.TempDir()
+		file := filepath.Join(dir, "etcd", "member", c.file)
+		err := os.CopyFS(dir, os.DirFS(sound))
+		b, readErr := os.ReadFile(file)
+		if err = errors.Join(err, readErr); err != nil {
+			t.Fatal(err)
+		}
+		if b[c.at] ^= c.bit; c.bit == 0 {
+			b = b[:c.at]
+		}
+		if err := os.WriteFile(file, b, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		text := startMember(t, Config{Name: "one", DataDir: dir}, true) // in its own process, because a failed etcd leaves goroutines behind
+		if !strings.Contains(text, "is damaged") || !strings.Contains(text, "restore a backup") || strings.Contains(text, "runtime error") {
+			t.Errorf("%s, %v: %s", c.file, c.damage, text)
+		}
+	}
+}

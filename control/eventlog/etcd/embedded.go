@@ -142,7 +142,7 @@ func startEtcd(ec *embed.Config) (server *embed.Etcd, err error) {
 		defer close(done)
 		defer func() {
 			if p := recover(); p != nil {
-				err = fmt.Errorf("%w: %v", errDamaged, p)
+				err = fmt.Errorf("%w: %v", errDamaged, describePanic(p))
 			}
 		}()
 		server, err = embed.StartEtcd(ec)

@@ -211,7 +211,11 @@ func TestOneCopyDamagedChild(t *testing.T) {
 	defer cancel()
 	l, err := Open(ctx, cfg)
 	if err != nil {
-		if !strings.Contains(err.Error(), "will replicate the log") {
+		remedy := "will replicate the log"
+		if len(cfg.Peers) == 0 {
+			remedy = "restore a backup"
+		}
+		if !strings.Contains(err.Error(), remedy) {
 			fmt.Printf("fate: silent: nothing says what to do: %v\n", err)
 			return
 		}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -27,14 +28,26 @@ var refusals = []error{
 	wal.ErrSnapshotNotFound, wal.ErrSliceOutOfRange, wal.ErrDecoderNotFound, io.ErrUnexpectedEOF,
 }
 
-// advise adds recovery instructions to err if it means that a cluster member's data is corrupt.
+// advise adds recovery instructions to err if it means that this member's data is corrupt.
 func (c Config) advise(err error) error {
 	damaged := strings.Contains(err.Error(), errDiffers) || slices.ContainsFunc(refusals, func(d error) bool { return errors.Is(err, d) })
-	if len(c.Peers) > 1 && damaged {
+	switch {
+	case !damaged:
+		return err
+	case len(c.Peers) > 1:
 		return fmt.Errorf("%w: this node's copy of the log in %s is damaged; the other control nodes are unaffected: empty the directory, and this node will replicate the log from them (docs/runbooks/RotundaLogDamaged.md)",
 			err, c.DataDir)
 	}
-	return err
+	return fmt.Errorf("the only copy of the log, in %s, is damaged (%w): check the disk, and restore a backup with `rotunda restore` "+
+		"(docs/operate/upgrade-and-backup.md#restore)", c.DataDir, err)
+}
+
+// describePanic describes a panic of etcd or bbolt for an operator. The text of a runtime error would suggest a bug in the node.
+func describePanic(p any) any {
+	if _, ok := p.(runtime.Error); ok {
+		return "its files are truncated or inconsistent"
+	}
+	return p
 }
 
 // openMax is how long to wait for another process to unlock the store file.
@@ -43,8 +56,10 @@ const openMax = time.Second
 // checkStore walks the whole store file before etcd opens it. On a corrupt file etcd would hang, or panic in one of its
 // own goroutines and crash the process. Values are not validated here; the hashes cover them.
 func checkStore(file string) (err error) {
-	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+	if info, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		return nil
+	} else if err == nil && info.Size() == 0 {
+		return fmt.Errorf("%w: %s is empty", errDamaged, file)
 	}
 	done := make(chan struct{})
 	go func() { // a separate goroutine contains faults in the memory-mapped file
@@ -52,7 +67,7 @@ func checkStore(file string) (err error) {
 		debug.SetPanicOnFault(true)
 		defer func() {
 			if p := recover(); p != nil {
-				err = fmt.Errorf("%w: %s: %v", errDamaged, file, p)
+				err = fmt.Errorf("%w: %s: %v", errDamaged, file, describePanic(p))
 			}
 		}()
 		if err = openStore(file, false, walkStore); err == nil {
@@ -66,7 +81,9 @@ func checkStore(file string) (err error) {
 
 func openStore(file string, freelist bool, look func(*bolt.Tx) error) error {
 	db, err := bolt.Open(file, 0o600, &bolt.Options{ReadOnly: true, PreLoadFreelist: freelist, Timeout: openMax})
-	if err != nil {
+	if errors.Is(err, fs.ErrPermission) { // a backup would not help
+		return err
+	} else if err != nil {
 		return fmt.Errorf("%w: %s: %v", errDamaged, file, err)
 	}
 	defer db.Close()
