@@ -383,7 +383,9 @@ func (c *Cache) Problems() (problems []string) {
 		return problems
 	}
 	names, why := failing[0], c.names[failing[0]].err.Error()
-	if dns, ok := errors.AsType[*net.DNSError](c.names[failing[0]].err); ok {
+	if dns, ok := errors.AsType[*net.DNSError](c.names[failing[0]].err); ok && dns.IsTimeout {
+		why = "i/o timeout" // the error names a random port
+	} else if ok {
 		why = dns.Err
 	}
 	if len(failing) > 1 {

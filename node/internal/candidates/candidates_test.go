@@ -6,8 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"rotunda/internal/network"
+	"rotunda/internal/network/memnet"
 	"rotunda/node/config"
 )
 
@@ -94,4 +97,21 @@ func TestOfferedTCP(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
 		}
 	}
+}
+
+// A resolver waits 5 s for a silent name server before it tries the next one. A node behind NAT needs that answer.
+func TestSilentFirstNameServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		world := memnet.New(memnet.Config{})
+		host := world.AddHost("machine", netip.MustParseAddr("10.0.0.2"))
+		world.AddHost("node.test", netip.MustParseAddr("203.0.113.10"))
+		time.AfterFunc(time.Second, host.SilenceDNS())
+		p, err := New(host, config.Config{Host: "node.test"}, netip.MustParseAddrPort("0.0.0.0:8081"), netip.IPv4Unspecified(), 0)
+		if err == nil {
+			err = p.resolve(t.Context())
+		}
+		if got, want := fmt.Sprint(p.Offered()), "[203.0.113.10:8081 10.0.0.2:8081]"; got != want {
+			t.Errorf("offered %s (%v), want %s", got, err, want)
+		}
+	})
 }
