@@ -43,6 +43,9 @@ func (n *Node) serveRooms(ctx context.Context) error {
 	for deadline = deadline.Add(clockDoubtMax); n.mesh.ClockInDoubt() && time.Now().Before(deadline) && wait.Sleep(ctx, settlePoll); {
 		continue
 	}
+	if now := time.Now(); !n.mesh.Correct(now).Equal(now) { // the correction must not count as a leap
+		s.expiry.Resync()
+	}
 	if s.rooms.Recover(ctx); ctx.Err() == nil {
 		n.logger.Info("ready", "url", n.cfg.HTTP.URL, "admin", n.sockets.admin.Addr().String(), "after", time.Since(n.began).Round(time.Millisecond))
 		close(n.ready)

@@ -44,11 +44,12 @@ type reading struct {
 // Clock remembers the wall clock and the settings over the last day of a node's uptime.
 type Clock struct {
 	cfg     Config
-	started time.Time     // only its monotonic reading is used
-	before  time.Duration // the uptime of earlier runs
+	started time.Time // only its monotonic reading is used
+	earlier []reading // of earlier runs
 
-	mu       sync.Mutex // guards the rest
-	readings []reading  // oldest first; only the first may be older than Grace
+	mu       sync.Mutex    // guards the rest
+	before   time.Duration // the uptime of earlier runs
+	readings []reading     // oldest first; only the first may be older than Grace
 	latest   reading
 	leap     time.Duration // the sum of the recent leaps
 	leapedAt time.Duration // the uptime at the last one
@@ -66,16 +67,24 @@ func Open(cfg Config) *Clock {
 			cfg.Logger.Warn("cannot read the clock's history; expired data is kept for another day", "error", err)
 		}
 	}
-	c.latest = reading{Horizon: Horizon{c.Now(), cfg.Retention}}
-	if n := len(c.readings); n > 0 {
-		last := c.readings[n-1]
-		c.before, c.latest.Uptime = last.Uptime, last.Uptime
+	c.earlier = c.readings
+	c.Resync()
+	return c
+}
+
+// Resync discards the readings of this run, and takes a new one. Call it if Wall was not yet corrected when the Clock was opened.
+func (c *Clock) Resync() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.latest, c.leap = reading{time.Since(c.started), Horizon{c.Now(), c.cfg.Retention}}, 0
+	if n := len(c.earlier); n > 0 {
+		last := c.earlier[n-1]
+		c.before, c.latest.Uptime = last.Uptime, last.Uptime+c.latest.Uptime
 		if gap := c.latest.Time.Sub(last.Time); gap > downtimeMax {
 			c.addLeap(gap)
 		}
 	}
-	c.readings = append(c.readings, c.latest)
-	return c
+	c.readings = append(slices.Clone(c.earlier), c.latest)
 }
 
 // Now returns the wall clock, by which expired data is hidden.

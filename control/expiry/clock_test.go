@@ -62,6 +62,13 @@ func TestGrace(t *testing.T) {
 		"a leap in the grace": {
 			story: func(m *machine) { m.restart(day); time.Sleep(time.Hour); m.setError(5 * time.Hour) }, left: 23 * time.Hour, problem: "5 hours ahead",
 		},
+		"a start before the mesh's time is known": {left: never, story: func(m *machine) {
+			m.stop()
+			m.setError(-2 * time.Hour)
+			m.start(period)
+			m.setError(0)
+			m.Resync()
+		}},
 		"a damaged file": {left: Grace, story: func(m *machine) {
 			m.restart(day)
 			time.Sleep(20 * time.Hour)
