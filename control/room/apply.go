@@ -197,7 +197,7 @@ func (s *State) applyEnded(e Event) {
 	if e.Count > 0 {
 		s.applyAudienceSample(e)
 	}
-	s.Phase, s.EndedAt, s.Standby, s.Recording.On = Ended, e.At, Standby{}, false
+	s.Phase, s.EndedAt, s.Standby, s.Recording.On, s.Recording.Suspended = Ended, e.At, Standby{}, false, false
 	s.queue, s.invited, s.formers, s.HeldSince = speakerQueue{}, nil, nil, time.Time{}
 	s.endTurn(s.Rotation.User, e.At)
 	s.Rotation, s.pace, s.bots, s.RaidSince = Rotation{}, pace{}, nil, time.Time{}

@@ -108,6 +108,8 @@ func (s *State) restricts(e Event, fact *Event) bool {
 	case EventMuted:
 		fact.Hold = e.Hold && e.User != s.Host && s.SSRC(e.User) != 0 && !s.voices[e.User].silenced
 		return fact.Hold || !s.Muted(e.User)
+	case EventRecordingStopped:
+		return e.Reason == ReasonStorage && s.Recording.On && s.Phase == Live
 	case EventRaidStarted:
 		return !s.Raided()
 	case EventMutedAll:
@@ -167,7 +169,7 @@ func (s *State) Adopted(id string) bool { return slices.Contains(s.adopted, id) 
 // Restricts reports whether cmd only takes away, so that Restrict decides it while the log is away.
 func Restricts(cmd Command) bool {
 	switch cmd.(type) {
-	case Mute, MuteAll, Lock, Deny, Remove, StartRaid:
+	case Mute, MuteAll, Lock, Deny, Remove, StartRaid, SuspendRecording:
 		return true
 	}
 	return false

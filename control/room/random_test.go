@@ -347,6 +347,7 @@ func (d dice) command(s *State) (Actor, Command) {
 		SetRole{u, oneOf(d, roles...)}, SetRole{u, oneOf(d, roles...)}, Mute{User: u}, Unmute{User: u}, Unmute{User: a.User}, Publish{Node: node}, Publish{Node: node},
 		Unpublish{User: u, Epoch: s.MicEpoch(u)}, Claim{}, NextTurn{}, ExtendTurn{Seconds(d(40))},
 		ProposePin{URL: fmt.Sprintf("https://example.org/%d", d(30))}, ApprovePin{PinID(fmt.Sprintf("p%d", d(20)))},
+		SuspendRecording{}, ResumeRecording{},
 		Record{}, StopRecording{}, DeleteRecording{}, EditRecording{Access: new(AccessPrivate)}, GiveConsent{}, WithdrawConsent{}, AddWithdrawalKey{"a key of twenty bytes"},
 		MovePin{PinID(fmt.Sprintf("p%d", d(20))), d(12)}, Unpin{PinID(fmt.Sprintf("p%d", d(20)))},
 	)

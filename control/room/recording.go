@@ -22,8 +22,11 @@ const recordersMax = 16
 
 // Recording holds a room's recording state, including which nodes store the audio.
 type Recording struct {
-	On    bool             `json:"on,omitempty"`
-	Since time.Time        `json:"since,omitzero"`  // when recording last started or stopped; zero if it never started
+	On    bool      `json:"on,omitempty"`
+	Since time.Time `json:"since,omitzero"` // when recording last started or stopped; zero if it never started
+	// Suspended is set while recording is off only because no node can store the audio.
+	Suspended bool `json:"suspended,omitempty"`
+
 	Title string           `json:"title,omitempty"` // the room's title when recording first started
 	Nodes []rotunda.NodeID `json:"nodes,omitempty"` // nodes that store a part or a copy, most recent last; never changed in place
 
@@ -66,6 +69,16 @@ type Record struct{}
 // StopRecording stops recording. Audio that was already recorded is kept.
 type StopRecording struct{}
 
+// SuspendRecording stops recording because no node can store the audio. It is decided offline if necessary, because the log may be
+// on the same disk.
+type SuspendRecording struct{}
+
+// ResumeRecording restarts a suspended recording.
+type ResumeRecording struct{}
+
+// ReasonStorage is the Reason of the events of SuspendRecording and ResumeRecording.
+const ReasonStorage = "storage"
+
 // GiveConsent gives the actor's consent to be recorded whenever the room is recorded.
 type GiveConsent struct {
 	WhilePublished bool // the user was shown the text of ConsentToKeep; an existing consent is not extended
@@ -91,6 +104,13 @@ func (GiveConsent) Name() string      { return "record_agree" }
 func (WithdrawConsent) Name() string  { return "record_refuse" }
 
 func (DeleteRecording) Name() string { return "record_drop" }
+
+// Like AddRecordingCopy, these commands come only from nodes.
+func (SuspendRecording) Name() string { return AddRecordingCopy{}.Name() }
+func (ResumeRecording) Name() string  { return AddRecordingCopy{}.Name() }
+
+func (SuspendRecording) subject(*State, Actor) rotunda.UserID { return "" }
+func (ResumeRecording) subject(*State, Actor) rotunda.UserID  { return "" }
 
 func (DeleteRecording) subject(*State, Actor) rotunda.UserID  { return "" }
 func (Record) subject(*State, Actor) rotunda.UserID           { return "" }
@@ -125,8 +145,23 @@ func (Record) decide(d *draft) error {
 }
 
 func (StopRecording) decide(d *draft) error {
-	if d.Recording.On {
+	if d.Recording.On || d.Recording.Suspended {
 		d.emit(Event{Type: EventRecordingStopped})
+	}
+	return nil
+}
+
+func (SuspendRecording) decide(d *draft) error {
+	if d.Recording.On && d.Phase == Live {
+		d.emit(Event{Type: EventRecordingStopped, Reason: ReasonStorage})
+	}
+	return nil
+}
+
+func (ResumeRecording) decide(d *draft) error {
+	if d.Recording.Suspended {
+		owner, _ := d.RecordingOwner()
+		d.emit(Event{Type: EventRecording, Owner: owner, Reason: ReasonStorage})
 	}
 	return nil
 }
@@ -187,6 +222,7 @@ func (s *State) applyRecording(e Event) {
 			s.Recording.OwnerName = s.stage[s.Recording.Owner].Name
 		}
 		s.Recording.On, s.Recording.Since = e.Type == EventRecording, e.At
+		s.Recording.Suspended = !s.Recording.On && e.Reason == ReasonStorage
 		s.addRecorders()
 	case EventRecordDropped:
 		s.Recording, s.agreed = Recording{DeletedAt: e.At, Owner: s.Recording.Owner}, nil

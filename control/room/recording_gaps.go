@@ -7,8 +7,11 @@ import (
 	"rotunda"
 )
 
-// recoveriesMax is the maximum length of Recording.Recoveries. The most recent are kept.
+// recoveriesMax is the maximum length of Recording.Recoveries.
 const recoveriesMax = 32
+
+// reconnectWindow is how soon a microphone must return after a timeout for the time in between to count as an outage.
+const reconnectWindow = time.Minute
 
 // A Recovery marks a time before which speakers may have been live while no node recorded them. Only the recorded
 // packets show whether audio is missing.
@@ -18,18 +21,27 @@ type Recovery struct {
 	Speakers []rotunda.SSRC `json:"speakers"` // those who were unmuted and had consented
 	// Republished is set if a dropped microphone returned at the same node. Otherwise the room's home changed or restarted.
 	Republished bool `json:"republished,omitempty"`
+	// Dropped is set if the speakers' sessions have failed: with their node, or because the connection was lost.
+	Dropped bool `json:"dropped,omitempty"`
+	// Suspended is set if recording was suspended from Since until At. Such an entry has no speakers.
+	Suspended bool `json:"suspended,omitempty"`
 }
 
 // trackRecoveries adds to Recording.Recoveries. It is called before e is applied.
 func (s *State) trackRecoveries(e Event) {
-	if !s.Recording.On || s.Phase != Live || e.Type != EventHomed && e.Type != EventPublished {
+	if s.Recording.Suspended && (e.Type == EventRecording || e.Type == EventRecordingStopped || e.Type == EventEnded) {
+		s.Recording.addRecovery(Recovery{At: e.At, Since: s.Recording.Since, Suspended: true})
+	}
+	if !s.Recording.On || s.Phase != Live || e.Type != EventHomed && e.Type != EventPublished && e.Type != EventGone {
 		return
 	}
-	r := Recovery{At: e.At, Since: s.Recording.Since, Republished: e.Type == EventPublished}
+	r := Recovery{At: e.At, Since: s.Recording.Since, Republished: e.Type == EventPublished, Dropped: e.Type == EventGone}
 	for u, p := range s.stage {
-		affected := p.Live
+		affected := p.Live && (e.Type != EventGone || p.Node == e.Node)
 		if r.Republished {
-			affected = u == e.User && !p.Live && p.Node == e.Node && s.voices[u].device == e.Device
+			timedOut := !p.Lost.IsZero() && e.At.Sub(p.Lost) < reconnectWindow
+			affected = u == e.User && p.Node == e.Node && s.voices[u].device == e.Device
+			r.Dropped = r.Dropped || affected && (p.Live || timedOut)
 		}
 		if affected && !p.Muted && s.HasConsented(u) && s.Interprets(u) == "" {
 			r.Speakers = append(r.Speakers, p.SSRC)
@@ -37,7 +49,19 @@ func (s *State) trackRecoveries(e Event) {
 	}
 	if len(r.Speakers) > 0 {
 		slices.Sort(r.Speakers)
-		all := append(slices.Clone(s.Recording.Recoveries), r)
-		s.Recording.Recoveries = all[max(0, len(all)-recoveriesMax):]
+		s.Recording.addRecovery(r)
 	}
+}
+
+// addRecovery appends to r.Recoveries. Only the log knows of suspensions, so they are merged instead of dropped when the list is full.
+func (r *Recording) addRecovery(added Recovery) {
+	all := append(slices.Clone(r.Recoveries), added)
+	if len(all) > recoveriesMax {
+		i := slices.IndexFunc(all[:recoveriesMax], func(r Recovery) bool { return !r.Suspended })
+		if i < 0 {
+			i, all[1].Since = 0, all[0].Since
+		}
+		all = slices.Delete(all, i, i+1)
+	}
+	r.Recoveries = all
 }

@@ -139,8 +139,8 @@ var eventDocs = []struct {
 		{EventPollRemoved, "A poll was deleted with its results."},
 	}},
 	{"Recording", []eventDoc{
-		{EventRecording, "Recording started."},
-		{EventRecordingStopped, "Recording stopped."},
+		{EventRecording, "Recording started. `reason` is `storage` if it resumed automatically."},
+		{EventRecordingStopped, "Recording stopped. `reason` is `storage` if it is suspended until a node can store it again."},
 		{EventRecordDropped, "The recording was deleted."},
 		{EventRecordEdited, "The recording was trimmed, or its chapters, access or dropped uploads changed."},
 		{EventRecordKept, "Another node stores a copy of the recording."},

@@ -231,6 +231,10 @@ func roomCommand(verb, text string, args []string) (Command, bool) {
 		return Record{}, true
 	case "record_stop":
 		return StopRecording{}, true
+	case "record_suspend":
+		return SuspendRecording{}, true
+	case "record_resume":
+		return ResumeRecording{}, true
 	case "record_ready":
 		return MarkRecordingReady{}, true
 	case "record_keep":

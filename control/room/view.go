@@ -141,12 +141,13 @@ type ViewRecording struct {
 	Description *string `json:"description,omitempty" doc:"The replay's own description. If omitted, the room's description applies." example:"With Bob."`
 	Cuts        []Cut   `json:"cuts,omitempty" nullable:"false" doc:"The passages that the owner has cut, sorted by start time. They may overlap."`
 
-	On     bool             `json:"on" doc:"Whether the room is being recorded." example:"true"`
-	Since  time.Time        `json:"since" doc:"When recording was last started or stopped." example:"2026-11-23T12:01:00Z"`
-	Access Access           `json:"access,omitempty" doc:"Who can play the recording: everyone (public), only its owner (private) or, if omitted, anyone with the link." example:"public"`
-	Cut    bool             `json:"cut,omitempty" doc:"Whether the recording is trimmed." example:"true"`
-	Ready  bool             `json:"ready,omitempty" doc:"Whether the event recording_ready has occurred." example:"true"`
-	Agreed []rotunda.UserID `json:"agreed" nullable:"false" doc:"The users who consented to be recorded. No one else is recorded." example:"[\"g_7h2k9m4p\"]"`
+	On        bool             `json:"on" doc:"Whether the room is being recorded." example:"true"`
+	Suspended bool             `json:"suspended,omitempty" doc:"Whether recording is off because no node can store it. It resumes automatically unless it is stopped." example:"false"`
+	Since     time.Time        `json:"since" doc:"When recording was last started or stopped." example:"2026-11-23T12:01:00Z"`
+	Access    Access           `json:"access,omitempty" doc:"Who can play the recording: everyone (public), only its owner (private) or, if omitted, anyone with the link." example:"public"`
+	Cut       bool             `json:"cut,omitempty" doc:"Whether the recording is trimmed." example:"true"`
+	Ready     bool             `json:"ready,omitempty" doc:"Whether the event recording_ready has occurred." example:"true"`
+	Agreed    []rotunda.UserID `json:"agreed" nullable:"false" doc:"The users who consented to be recorded. No one else is recorded." example:"[\"g_7h2k9m4p\"]"`
 
 	Owner     rotunda.UserID `json:"owner" doc:"The user who was host when recording first started. Only they and the room's back end can edit, publish and delete the recording." example:"g_7h2k9m4p"`
 	OwnerName string         `json:"ownerName,omitempty" doc:"The owner's name at that time." example:"Ada"`
@@ -273,6 +274,7 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 	}
 	if r := s.Recording; !r.Since.IsZero() {
 		v.Recording = &ViewRecording{On: r.On, Since: r.Since, Access: r.Edit.Access, Cut: r.Edit.Trimmed(), Ready: r.Ready, Agreed: append([]rotunda.UserID{}, slices.Sorted(maps.Keys(s.agreed))...)}
+		v.Recording.Suspended = r.Suspended
 		v.Recording.Owner, v.Recording.OwnerName = s.RecordingOwner()
 		s.viewReplay(v.Recording)
 	}

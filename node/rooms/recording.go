@@ -8,6 +8,7 @@ import (
 	"rotunda"
 	"rotunda/control/live"
 	"rotunda/control/room"
+	"rotunda/node/media/ingest"
 	"rotunda/node/rooms/desired"
 )
 
@@ -18,12 +19,14 @@ const RecordAfter = 2 * time.Second
 // with the room's lock held, so they must not block.
 type Recorder interface {
 	// Record starts or updates the recording of a room. It returns the function that receives the frames from now on.
-	// now is the time on the room's timeline.
-	Record(now time.Time, s *room.State) FrameSink
+	// timeline converts local times to the room's timeline.
+	Record(timeline func(time.Time) time.Time, s *room.State) FrameSink
 	// Observe follows each call of Record, once new frames no longer go to the previous FrameSink.
 	Observe(s *room.State)
 	// Stop ends the recording of a room, if there is one.
 	Stop(id rotunda.RoomID)
+	// Suspended follows Stop if the recording is suspended. The recorder resumes it when it can be stored again.
+	Suspended(id rotunda.RoomID)
 	// Full reports whether a node has no space for recordings.
 	Full(node rotunda.NodeID) bool
 	// Rewind returns a part of a room's recording, for a listener who plays the room from its start.
@@ -48,10 +51,12 @@ func (r *server) record() {
 		if r.home != nil {
 			r.home.record(nil)
 		}
-		recorder.Stop(r.id)
+		if recorder.Stop(r.id); s.Recording.Suspended {
+			recorder.Suspended(r.id)
+		}
 		return
 	}
-	r.home.record(&recordingTarget{recorder.Record(r.timeline.at(time.Now()), s), s.Recording.Since.Add(RecordAfter)})
+	r.home.record(&recordingTarget{recorder.Record(r.timeline.at, s), s.Recording.Since.Add(RecordAfter)})
 	recorder.Observe(s)
 }
 
@@ -90,8 +95,21 @@ func (h *home) recordFrame(now time.Time, p *pulled, f *rotunda.Frame) {
 	if t == nil {
 		return
 	}
-	started := f.Origin >= t.from.UnixMicro() && h.timeline.at(now).After(t.from.Add(-RecordAfter/2))
+	roomNow := h.timeline.at(now)
+	started := Spoken(roomNow, f) >= t.from.UnixMicro() && roomNow.After(t.from.Add(-RecordAfter/2))
 	t.sink(now, &p.Pull, f, started && p.voice.audible())
+}
+
+// Spoken returns when a frame that arrives at roomNow was spoken, like Frame.Origin. If no delay can explain that timestamp, the clock
+// of this node or of the speaker's is wrong, and the result is an estimate on this node's timeline.
+func Spoken(roomNow time.Time, f *rotunda.Frame) int64 {
+	switch {
+	case roomNow.Sub(time.UnixMicro(f.Origin)).Abs() <= ingest.LateMax+ingest.LiveMax:
+		return f.Origin
+	case f.TooLate:
+		return roomNow.Add(-ingest.LateMax).UnixMicro()
+	}
+	return roomNow.UnixMicro()
 }
 
 // cannotRecord reports whether the room is being recorded and a node has no space for it. The caller holds r.mu.

@@ -17,7 +17,7 @@ type fakeRecorder struct {
 	recording       atomic.Bool
 }
 
-func (f *fakeRecorder) Record(_ time.Time, s *room.State) FrameSink {
+func (f *fakeRecorder) Record(_ func(time.Time) time.Time, s *room.State) FrameSink {
 	f.recording.Store(true)
 	start := s.Recording.Since.Add(RecordAfter)
 	return func(_ time.Time, _ *desired.Pull, frame *rotunda.Frame, storable bool) {
@@ -49,5 +49,14 @@ func TestHomeFeedsTheRecorder(t *testing.T) {
 	a.do(r, "ada", room.StopRecording{})
 	if recorder.recording.Load() {
 		t.Error("the recorder was not stopped")
+	}
+}
+
+func TestSpokenIgnoresAWrongClock(t *testing.T) {
+	now := time.Unix(2e9, 0)
+	for delay, want := range map[time.Duration]time.Duration{10 * time.Second: 10 * time.Second, 2 * time.Hour: 0, -2 * time.Hour: 0} {
+		if got := now.Sub(time.UnixMicro(Spoken(now, &rotunda.Frame{Origin: now.Add(-delay).UnixMicro()}))); got != want {
+			t.Errorf("a frame stamped %v ago counts as spoken %v ago, want %v", delay, got, want)
+		}
 	}
 }

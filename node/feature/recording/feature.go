@@ -71,7 +71,8 @@ func open(h *feature.Host) (feature.Feature, error) {
 	if err != nil {
 		return feature.Feature{}, err
 	}
-	h.Rooms.SetRecorder(liveRecorder{st, h.Mesh.Now})
+	resumer := &resumer{host: h, store: st, bucket: b}
+	h.Rooms.SetRecorder(liveRecorder{st, h.Mesh.Now, resumer})
 	files, copies := library{st}, copies{h, st}
 	a := &routes{
 		files: files, feeds: newFeeds(h, st), locate: copies.locate, checkSpace: func() error { return checkSpace(h, st, b) },
@@ -89,6 +90,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 			g, ctx := errgroup.WithContext(ctx)
 			g.Go(func() error { return st.Run(ctx) })
 			g.Go(func() error { return announcer{h, st}.run(ctx) })
+			g.Go(func() error { return resumer.run(ctx) })
 			g.Go(func() error { return a.plays.run(ctx) })
 			return g.Wait()
 		},
@@ -131,7 +133,7 @@ func openStore(h *feature.Host, b *bucket.Bucket) (st *store.Store, err error) {
 		Failed: func(id rotunda.RoomID, _ error) {
 			if !recordableElsewhere(h, st, id) {
 				h.Metrics.Unrecorded.Inc()
-				log.stop(id)
+				log.suspend(id)
 			}
 		},
 		Peers: func(id rotunda.RoomID, r store.Room) []rotunda.NodeID {

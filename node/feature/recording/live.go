@@ -18,13 +18,14 @@ import (
 type liveRecorder struct {
 	store *store.Store
 	now   func() time.Time
+	*resumer
 }
 
 // Record implements rooms.Recorder. It stores only the audio of speakers who consent.
-func (l liveRecorder) Record(now time.Time, s *room.State) rooms.FrameSink {
-	recorder, stage := l.store.Recorder(s.ID), recordingStage(l.now(), s)
+func (l liveRecorder) Record(timeline func(time.Time) time.Time, s *room.State) rooms.FrameSink {
+	recorder, stage, now := l.store.Recorder(s.ID), recordingStage(l.now(), s), timeline(time.Now())
 	recorder.SetStage(stage)
-	recorder.SetAudible(now, now.Add(max(0, s.Recording.Since.Add(rooms.RecordAfter).Sub(l.now()))), s)
+	recorder.SetAudible(timeline, now.Add(min(rooms.RecordAfter, max(0, s.Recording.Since.Add(rooms.RecordAfter).Sub(l.now())))), s)
 	since := recorder.ConsentTimes(now, stage.Consenting)
 	return func(now time.Time, from *desired.Pull, f *rotunda.Frame, storable bool) {
 		track := segment.Track{SSRC: from.SSRC, Epoch: from.Stream.Epoch}
@@ -33,7 +34,7 @@ func (l liveRecorder) Record(now time.Time, s *room.State) rooms.FrameSink {
 			recorder.ObserveFloor(now, track, &packet) // interpreters also hear speech that is not recorded
 		}
 		switch {
-		case !storable || !stage.Consenting[from.SSRC] || f.Origin < since[from.SSRC]:
+		case !storable || !stage.Consenting[from.SSRC] || rooms.Spoken(timeline(now), f) < since[from.SSRC]:
 		case from.Language == "":
 			recorder.Add(now, track, &packet)
 		default:

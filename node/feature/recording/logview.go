@@ -87,6 +87,7 @@ func (l logView) room(ctx context.Context, id rotunda.RoomID) (r store.Room, err
 	r.Recoveries, r.RecordAfter, r.Dropped = s.Recording.Recoveries, rooms.RecordAfter, s.Recording.Edit.Dropped
 	r.TrimStart, r.TrimEnd, r.Cuts = s.Recording.Edit.Begins, s.Recording.Edit.Ends, s.Recording.Edit.Cuts
 	r.Residency, r.Premix, r.Ended = s.Fence, s.Phase == room.Live && s.Home == l.node, s.Phase == room.Ended
+	r.EndedAt = s.EndedAt
 	r.Others = slices.DeleteFunc(slices.Clone(s.Recording.Nodes), func(n rotunda.NodeID) bool { return n == l.node })
 	r.Unlisted = len(r.Others) == len(s.Recording.Nodes)
 	if s.Phase == room.Live && s.Recording.On {
@@ -117,11 +118,11 @@ func (l logView) restoreWithdrawal(ctx context.Context, id rotunda.RoomID, voice
 	}
 }
 
-// stop switches recording off in the log because this node cannot record.
-func (l logView) stop(id rotunda.RoomID) {
+// suspend switches recording off because no node can record the room.
+func (l logView) suspend(id rotunda.RoomID) {
 	l.tasks.Start(func(ctx context.Context) {
-		if _, err := l.control.Do(ctx, id, room.Actor{System: true}, room.StopRecording{}); err != nil {
-			l.logger.Warn("cannot write the end of a recording to the log", "room", id, "error", err)
+		if _, err := l.control.Do(ctx, id, room.Actor{System: true}, room.SuspendRecording{}); err != nil {
+			l.logger.Warn("cannot write the suspension of a recording to the log", "room", id, "error", err)
 		}
 	})
 }

@@ -138,7 +138,7 @@ type (
 
 		MP3Ready bool `json:"mp3Ready,omitempty" doc:"Whether this node can send the MP3 file at once, because it has already encoded it." example:"true"`
 
-		Gaps []recordingGap `json:"gaps,omitempty" nullable:"false" doc:"The periods in which a speaker was live, but an outage kept every node from recording them."`
+		Gaps []recordingGap `json:"gaps,omitempty" nullable:"false" doc:"The periods whose audio is missing because of an outage, a full disk or a damaged file."`
 
 		Uploads []recordingUpload `json:"uploads,omitempty" nullable:"false" doc:"The passages that were not heard live. Only the owner receives them."`
 

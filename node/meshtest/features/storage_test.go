@@ -78,7 +78,7 @@ func TestRecordingStopsWhenAllDisksAreFull(t *testing.T) {
 		m.Await("the recording stops", stopped)
 		ada.Expect(http.StatusConflict, "POST", start, "")
 		ap.SetDisk(1<<39, nil)
-		m.Await("the recording can start", func() bool { return ada.Request("POST", start, "").Status == http.StatusOK })
+		m.Await("the recording resumes", func() bool { return recordingOf(t, ada, room).On })
 		ada.Speak(room, 440)
 		m.Await("the node with space records", func() bool { return len(recordedPackets(t, room, ap)) > 100 })
 	})

@@ -136,8 +136,19 @@ func nonce(header []byte, number uint32) []byte {
 // Read returns a segment's packets in the order in which they were added. It stops at the first truncated or damaged
 // block.
 func Read(key [KeySize]byte, data []byte) (v Track, packets []Packet, err error) {
+	v, packets, _, err = read(key, data)
+	return v, packets, err
+}
+
+// Salvage is like Read, but reports whether all of data was readable.
+func Salvage(key [KeySize]byte, data []byte) (packets []Packet, intact bool) {
+	_, packets, unread, err := read(key, data)
+	return packets, err == nil && unread == 0
+}
+
+func read(key [KeySize]byte, data []byte) (v Track, packets []Packet, unread int, err error) {
 	if len(data) < headerSize || string(data[:len(magic)]) != magic {
-		return v, nil, ErrForeign
+		return v, nil, len(data), ErrForeign
 	}
 	header, rest := data[:headerSize], data[headerSize:]
 	v.SSRC = rotunda.SSRC(binary.BigEndian.Uint32(header[len(magic)+SaltSize:]))
@@ -151,14 +162,14 @@ func Read(key [KeySize]byte, data []byte) (v Track, packets []Packet, err error)
 		plain, err := open.Open(nil, nonce(header, number), rest[4:4+n], header)
 		if err != nil {
 			if number == 0 {
-				return v, nil, fmt.Errorf("%w: %v", ErrForeign, err)
+				return v, nil, len(data), fmt.Errorf("%w: %v", ErrForeign, err)
 			}
 			break
 		}
 		packets = unpack(packets, plain)
 		rest = rest[4+n:]
 	}
-	return v, packets, nil
+	return v, packets, len(rest), nil
 }
 
 // unpack appends the packets of a decrypted block to packets. It stops at malformed data and drops the rest of the

@@ -21,7 +21,11 @@ import (
 // transcript. Each version is immutable. The caller decides in the control log which version is current, and commits it. The
 // commit is recorded in the state file, so it reaches every holder like a withdrawal, and deletes the earlier versions.
 
-const attachmentPrefix = "attachment-"
+const (
+	attachmentPrefix = "attachment-"
+	// These files are named like receipts, so that they are deleted with their version. An empty one has the digest in its name.
+	sumInfix, damagedSuffix = receiptInfix + "sum-", receiptInfix + "damaged"
+)
 
 func attachmentName(version int64) string { return attachmentPrefix + strconv.FormatInt(version, 10) }
 
@@ -72,13 +76,32 @@ func (d *disk) storeAttachment(id rotunda.RoomID, version int64, data []byte) er
 	defer d.changing.Unlock()
 	held, err := d.readState(id)
 	file := d.attachmentPath(id, version)
-	if err != nil || version < held.Attachment || exists(file) {
+	if err != nil || version < held.Attachment {
+		return err
+	}
+	if _, err := d.readAttachment(id, version); err == nil {
+		return d.files.SyncDir(d.dir(id)) // an earlier attempt may have failed at this step
+	}
+	if err := d.files.Replace(file+sumInfix+Digest(string(data)), nil); err != nil {
 		return err
 	}
 	if err = d.files.Replace(file, data); err == nil {
 		d.used.Add(int64(len(data))) // it may exceed Config.Max, because deleting a line needs a new version
 	}
 	return err
+}
+
+// readAttachment reads a version from the disk. It sets a damaged one aside, so that another holder's copy replaces it.
+func (d *disk) readAttachment(id rotunda.RoomID, version int64) ([]byte, error) {
+	file := d.attachmentPath(id, version)
+	data, err := os.ReadFile(file)
+	sums := names(d.dir(id), attachmentName(version)+sumInfix) // earlier Rotunda versions wrote none
+	if err != nil || len(data) > 0 && (len(sums) == 0 || slices.Contains(sums, attachmentName(version)+sumInfix+Digest(string(data)))) {
+		return data, err
+	}
+	d.cfg.Logger.Warn("a recording's transcript is damaged", "file", file)
+	_ = os.Rename(file, file+damagedSuffix) // after an error, the next read fails in the same way
+	return nil, fs.ErrNotExist
 }
 
 // removeSuperseded deletes the versions that known supersedes. The caller holds d.changing.
@@ -140,24 +163,27 @@ func (a *attachments) PutAttachment(ctx context.Context, id rotunda.RoomID, vers
 	holders := room.withoutBucket().Others
 	errs := a.askAll(ctx, id, holders, attachmentRequest{Version: version, From: a.cfg.Node})
 	if !room.Unlisted {
-		errs = append(errs, a.disk.storeAttachment(id, version, data))
+		holders, errs = append(holders, a.cfg.Node), append(errs, a.disk.storeAttachment(id, version, data))
 	}
-	copies, wanted := 0, max(1, min(2, len(errs)))
-	for _, err := range errs {
-		if err == nil {
-			copies++
+	stored := map[rotunda.NodeID]listing{}
+	for i, node := range holders {
+		if errs[i] == nil {
+			stored[node] = listing{Attachment: version}
 		}
 	}
 	if a.cfg.usesBucket(room) {
 		if errs = append(errs, a.cfg.Bucket.Put(ctx, key, data)); errs[len(errs)-1] == nil {
-			return nil
+			stored[bucketHolder] = listing{Attachment: version}
 		}
 	}
-	// One copy is enough if the mesh has no other node that could hold a second.
-	if copies >= wanted || copies == 1 && !room.Unlisted && len(a.cfg.Peers(id, room)) == 0 {
+	wanted := max(1, min(2, len(holders)))
+	if !room.Unlisted && len(a.cfg.Peers(id, room)) == 0 { // the mesh has no other node that could hold a second copy
+		wanted = 1
+	}
+	if assess(holdings{reachable: stored}).redundant(wanted) {
 		return nil
 	}
-	return errors.Join(append(errs, fmt.Errorf("stored %d of %d copies", copies, wanted))...)
+	return errors.Join(append(errs, fmt.Errorf("stored %d of %d copies", len(stored), wanted))...)
 }
 
 // CommitAttachment makes a stored version the current one, and deletes all lower versions.
@@ -219,7 +245,7 @@ func (a *attachments) Attachment(ctx context.Context, id rotunda.RoomID, atLeast
 
 // loadAttachment reads a version from the disk, or else from the first of the holders that has it.
 func (sv *surveyor) loadAttachment(ctx context.Context, id rotunda.RoomID, version int64, holders []rotunda.NodeID) ([]byte, error) {
-	data, err := os.ReadFile(sv.disk.attachmentPath(id, version))
+	data, err := sv.disk.readAttachment(id, version)
 	for i, node := range holders {
 		switch {
 		case err == nil && len(data) > 0:
@@ -257,7 +283,7 @@ func (a *attachments) serve(ctx context.Context, id rotunda.RoomID, q attachment
 		if data, ok := a.offered.Load(attachmentKey(id, q.Version)); ok {
 			return data.([]byte)
 		}
-		data, _ := os.ReadFile(a.disk.attachmentPath(id, q.Version)) // an empty response means that this node lacks it
+		data, _ := a.disk.readAttachment(id, q.Version) // an empty response means that this node lacks it
 		return data
 	}
 	room, err := a.keptRoom(ctx, id)
@@ -283,7 +309,7 @@ func (u *uploader) uploadAttachment(ctx context.Context, id rotunda.RoomID, held
 	if !u.disk.attachmentNeedsUpload(id, held) {
 		return nil
 	}
-	data, err := os.ReadFile(u.disk.attachmentPath(id, held.Attachment))
+	data, err := u.disk.readAttachment(id, held.Attachment)
 	if err == nil {
 		err = u.cfg.Bucket.Put(ctx, attachmentKey(id, held.Attachment), data)
 	}

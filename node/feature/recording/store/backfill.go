@@ -33,11 +33,12 @@ type UploadedPacket struct {
 	Data  []byte `json:"data" maxLength:"540" example:"+P/+" doc:"An Opus packet of 20 ms, in base64."`
 }
 
-// SetAudible records which speakers may be heard and recorded from a time on. now is the time on the room's timeline.
-func (t *Recorder) SetAudible(now, from time.Time, s *room.State) {
+// SetAudible records which speakers may be heard and recorded from a time on. timeline converts local times to the room's timeline.
+func (t *Recorder) SetAudible(timeline func(time.Time) time.Time, from time.Time, s *room.State) {
+	now := timeline(time.Now())
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.lead = now.Sub(time.Now().Round(0))
+	t.timeline = timeline
 	for ssrc, c := range t.coverage {
 		p, onStage := s.Participant(c.user)
 		removal, removed := s.Removed(c.user)
@@ -85,7 +86,7 @@ func (t *Recorder) backfill(now time.Time, q backfillRequest) BackfillResponse {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r := BackfillResponse{Recording: t.failed == nil}
-	c, roomNow := t.coverage[q.SSRC], now.Add(t.lead).UnixMicro()
+	c, roomNow := t.coverage[q.SSRC], t.timeline(now).UnixMicro()
 	if c == nil || !r.Recording {
 		return r
 	}
@@ -106,6 +107,7 @@ func (t *Recorder) backfill(now time.Time, q backfillRequest) BackfillResponse {
 		v.block.Add(&segment.Packet{
 			Seq: rotunda.Seq(slot), Timestamp: uint32(slot) * rotunda.FrameTicks, Origin: origin, Level: p.Level, Loudness: c.loudness, Payload: p.Data,
 		})
+		v.newest = origin
 		c.upload(Period{origin, origin + frame})
 		r.Stored++
 	}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"time"
 
 	"rotunda"
 	"rotunda/internal/english"
@@ -48,6 +49,7 @@ func (b *roomBackup) write(ctx context.Context) (inBucket bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	b.sv.disk.scrub(time.Now(), b.id) // a damaged copy must not stand for those of other holders
 	v, err := b.sv.survey(ctx, b.id, room, slowLimits)
 	if err != nil {
 		return false, err
@@ -55,7 +57,7 @@ func (b *roomBackup) write(ctx context.Context) (inBucket bool, err error) {
 	b.lostHolder = len(v.lost) > 0
 	listings := maps.Clone(v.peers)
 	listings[b.sv.cfg.Node] = v.own
-	if room.Ended && len(v.missing) == 0 && bucketHasAll(v, listings) {
+	if room.Ended && slices.Contains(v.complete, bucketHolder) {
 		return true, nil
 	}
 	held := state{Withdrawn: v.known.Withdrawn, Renewed: v.known.Renewed, Attachment: v.known.Attachment, Covers: map[rotunda.NodeID]string{}}
@@ -65,7 +67,7 @@ func (b *roomBackup) write(ctx context.Context) (inBucket bool, err error) {
 	}
 	for _, node := range sortedKeys(v.peers) {
 		l := v.peers[node]
-		if held.Covers[node] = Digest(speech(l.Segments)); v.own.State.Covers[node] != held.Covers[node] {
+		if held.Covers[node] = l.digest(); !slices.Contains(v.of[node], b.sv.cfg.Node) {
 			sources = append(sources, b.sv.peerSources(ctx, b.id, v, node, speech(v.valid(l)), slowLimits)...)
 		}
 	}
@@ -78,7 +80,10 @@ func (b *roomBackup) write(ctx context.Context) (inBucket bool, err error) {
 	for _, ssrc := range sortedKeys(speakers) {
 		err = errors.Join(err, b.writeSpeaker(ssrc, speakers[ssrc]))
 	}
-	if err != nil {
+	if _, reviewErr := b.sv.review(ctx, b.id, room, v); reviewErr != nil {
+		err = errors.Join(err, reviewErr)
+	}
+	if held.Losses = v.known.Losses; err != nil {
 		held.Covers = nil // the restored recording must not count as complete
 	}
 	b.add(held.encode(), stateName)
@@ -86,20 +91,6 @@ func (b *roomBackup) write(ctx context.Context) (inBucket bool, err error) {
 		err = errors.Join(err, fmt.Errorf("cannot reach %s", english.List(v.missing)))
 	}
 	return false, errors.Join(err, b.writeAttachment(ctx, held.Attachment, listings))
-}
-
-// bucketHasAll reports whether the bucket has every segment that a holder lists.
-func bucketHasAll(v *view, listings map[rotunda.NodeID]listing) bool {
-	uploaded := map[rotunda.NodeID][]segmentInfo{}
-	for _, o := range v.bucket.objects {
-		uploaded[o.node] = append(uploaded[o.node], o.segmentInfo)
-	}
-	for node, l := range listings {
-		if !hasNames(uploaded[node], speech(v.valid(l))) {
-			return false
-		}
-	}
-	return len(uploaded) > 0
 }
 
 // writeSpeaker writes those of a speaker's segments that add a packet, encrypted with a new key.
@@ -110,7 +101,7 @@ func (b *roomBackup) writeSpeaker(ssrc rotunda.SSRC, sources []segment.Source) (
 	b.add(key[:], dir, keyName)
 	for _, from := range sources {
 		packets, err := from.Read()
-		if err != nil && !damaged(err) {
+		if err != nil {
 			failure = err
 		}
 		if b.failed != nil || !slices.ContainsFunc(packets, func(p segment.Packet) bool { return !have[packetID{from.Epoch, p.Seq, p.Origin}] }) {

@@ -2,10 +2,21 @@ package store
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"hash"
+	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/singleflight"
 
 	"rotunda"
 )
@@ -72,9 +83,110 @@ func (s *Store) Unchanged(ctx context.Context, id rotunda.RoomID, r Room) bool {
 // Cached opens the floor's file for r, which is a result of Playable. Unlike File, it fails if the file is not cached.
 func (s *Store) Cached(id rotunda.RoomID, r Room) (*os.File, error) {
 	stem := s.disk.cacheStem(id, r)
-	f, err := openCached(stem)
+	f, err := s.disk.openCached(stem, true)
 	if errors.Is(err, fs.ErrNotExist) {
-		return openCached(stem + partSuffix)
+		return s.disk.openCached(stem+partSuffix, true)
 	}
 	return f, err
+}
+
+// openCached opens the file whose path is stem followed by a hash, and marks it as recently used. A damaged file counts as missing, as
+// does an indexed one without an intact index.
+func (d *disk) openCached(stem string, indexed bool) (*os.File, error) {
+	dir, prefix := filepath.Dir(stem), filepath.Base(stem)+"="
+	for _, name := range names(dir, prefix) {
+		path := filepath.Join(dir, name)
+		if strings.ContainsAny(name[len(prefix):], "+.") {
+			continue
+		}
+		err := d.checked.check(path, name[len(prefix):])
+		if err == nil && indexed {
+			_, err = readIndex(path)
+		}
+		switch {
+		case errors.Is(err, errDamaged):
+			d.cfg.Logger.Warn("a cached file is damaged; building it again", "file", path)
+		case !errors.Is(err, fs.ErrNotExist):
+			if err != nil {
+				return nil, err
+			}
+			return os.Open(path)
+		}
+	}
+	return nil, fs.ErrNotExist
+}
+
+var errDamaged = errors.New("the file does not match its checksum")
+
+// readIndex returns the index of the cached file at path.
+func readIndex(path string) ([]byte, error) {
+	b, err := os.ReadFile(path + indexSuffix)
+	if err == nil && (!sumMatches(b) || !json.Valid(b)) {
+		return nil, errDamaged
+	}
+	return b, err
+}
+
+// hashName returns the hash in the name of a cached file.
+func hashName(h hash.Hash) string { return hex.EncodeToString(h.Sum(nil)[:16]) }
+
+const (
+	// checkedFor is how long a cached file is trusted while its size and modification time stay the same.
+	checkedFor = time.Minute
+	// checkedMax limits the number of such files.
+	checkedMax = 1024
+)
+
+// checkedFiles verifies cached files, so that not every request has to read a whole file. The zero value is ready for concurrent use.
+type checkedFiles struct {
+	hashing singleflight.Group // by path
+
+	mu    sync.Mutex // guards files, and their modification times
+	files map[string]checkedFile
+}
+
+type checkedFile struct {
+	info fs.FileInfo
+	at   time.Time
+}
+
+// check returns errDamaged unless the file has the given hash. It marks an intact file as recently used.
+func (c *checkedFiles) check(path, want string) error {
+	if c.touch(path, false) {
+		return nil
+	}
+	_, err, _ := c.hashing.Do(path, func() (any, error) {
+		f, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		h := sha256.New()
+		if _, err := io.Copy(h, f); err != nil || hashName(h) != want {
+			return nil, errDamaged
+		}
+		c.touch(path, true)
+		return nil, nil
+	})
+	return err
+}
+
+// touch sets the modification time of a file that was just verified or is still trusted, and reports whether it is either.
+func (c *checkedFiles) touch(path string, verified bool) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known, now := c.files[path], time.Now()
+	if verified {
+		known.at = now
+	} else if info, err := os.Stat(path); err != nil || known.info == nil || now.Sub(known.at) >= checkedFor ||
+		info.Size() != known.info.Size() || !info.ModTime().Equal(known.info.ModTime()) {
+		return false
+	}
+	_ = os.Chtimes(path, time.Time{}, now) // a failure affects only the order of eviction
+	if c.files == nil || len(c.files) >= checkedMax {
+		c.files = map[string]checkedFile{}
+	}
+	known.info, _ = os.Stat(path) // nil after an error, so the file is verified again
+	c.files[path] = known
+	return true
 }

@@ -59,7 +59,7 @@ func (b *builder) startDerived(ctx context.Context, id rotunda.RoomID, language 
 		return nil, nil, err
 	}
 	stem := d.stem(base)
-	if f, err := openCached(stem); !errors.Is(err, fs.ErrNotExist) {
+	if f, err := b.disk.openCached(stem, false); !errors.Is(err, fs.ErrNotExist) {
 		base.Close()
 		return f, nil, err
 	}
@@ -102,6 +102,6 @@ func (s *Store) HasDerived(ctx context.Context, id rotunda.RoomID, language stri
 		return false
 	}
 	defer base.Close()
-	f, err := openCached(d.stem(base))
+	f, err := s.disk.openCached(d.stem(base), false)
 	return err == nil && f.Close() == nil
 }

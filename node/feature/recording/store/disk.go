@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"rotunda"
@@ -22,18 +23,23 @@ type disk struct {
 	cfg        *Config
 	files      atomicfile.Disk
 	diskSpace  func(dir string) (free, total int64)
-	legacy     map[rotunda.RoomID]bool // directories that had no state file at startup; read-only
-	used       atomic.Int64            // bytes of segments and keys
-	cached     atomic.Int64            // bytes of files that can be rebuilt
-	low        atomic.Bool             // only the reserve for the control log is free
-	overflowed perRoom[bool]           // state.Overflow, which a full disk may be unable to store
+	expected   perRoom[bool] // rooms that existed at startup or have had a state file since
+	used       atomic.Int64  // bytes of segments and keys
+	cached     atomic.Int64  // bytes of files that can be rebuilt
+	low        atomic.Bool   // only the reserve for the control log is free
+	overflowed perRoom[bool] // state.Overflow, which a full disk may be unable to store
+	unsaved    perRoom[unsavedLosses]
+	scrubbed   perRoom[scrubbing]
+	requested  perRoom[bool] // a file of the room was opened since the replicator last looked
+	writing    sync.Map      // the paths of the segments that recorders have open
+	checked    checkedFiles
 
 	changing wait.Mutex // serializes state file changes, deletions and the storing of premixes; taken before a recorder's writing
 }
 
 // openDisk measures the stored rooms and removes the temporary files that a crash has left.
 func openDisk(cfg *Config) (*disk, error) {
-	d := &disk{cfg: cfg, diskSpace: cfg.Space, legacy: map[rotunda.RoomID]bool{}}
+	d := &disk{cfg: cfg, diskSpace: cfg.Space}
 	if d.diskSpace == nil {
 		d.diskSpace = func(string) (free, total int64) { return 0, 0 }
 	}
@@ -50,9 +56,7 @@ func openDisk(cfg *Config) (*disk, error) {
 		}
 		d.used.Add(used)
 		d.cached.Add(cached)
-		if _, err := os.Stat(filepath.Join(d.dir(id), stateName)); errors.Is(err, fs.ErrNotExist) {
-			d.legacy[id] = true
-		}
+		d.expected.update(id, func(set *bool) { *set = true })
 	}
 	return d, nil
 }
@@ -93,11 +97,18 @@ func (d *disk) seal(id rotunda.RoomID, p segmentInfo, key [segment.KeySize]byte,
 	if err := d.reserve(len(sealed)); err != nil {
 		return err
 	}
-	err := d.files.Replace(d.path(id, p), sealed)
-	if err != nil {
+	if err := d.files.Replace(d.path(id, p), sealed); err != nil {
 		d.release(len(sealed))
+		return err
 	}
-	return err
+	if p.SSRC == premixSSRC {
+		return nil
+	}
+	sum := checksumOf(key, sealed, p.Begun)
+	for _, packet := range packets {
+		sum.last = max(sum.last, packet.Origin)
+	}
+	return d.commitEntry("", d.entryPath(id, p, &sum))
 }
 
 // sealPackets returns a complete segment with the packets.
@@ -129,10 +140,11 @@ func (d *disk) makeKey(dir string) (key [segment.KeySize]byte, err error) {
 	return key, err
 }
 
+// readKey reads the key in a speaker's directory. A key of the wrong length counts as missing.
 func readKey(dir string) (key [segment.KeySize]byte, err error) {
 	b, err := os.ReadFile(filepath.Join(dir, keyName))
 	if err == nil && len(b) != len(key) {
-		err = fmt.Errorf("%s: %d bytes, want %d", filepath.Join(dir, keyName), len(b), len(key))
+		err = fmt.Errorf("%s has %d bytes: %w", filepath.Join(dir, keyName), len(b), fs.ErrNotExist)
 	}
 	copy(key[:], b)
 	return key, err

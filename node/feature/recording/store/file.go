@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,6 +20,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"rotunda"
+	"rotunda/node/audio/opus"
 	"rotunda/node/feature/recording/segment"
 )
 
@@ -28,8 +28,8 @@ import (
 // VARIANT is empty for the floor, the language of a channel, or track_DIGEST for a speaker's track.
 // KEY identifies the consents and edits, .part marks an incomplete recording, and HASH is the hash of the content.
 const (
-	filePrefix, tempPrefix = "recording-", "making-"
-	partSuffix             = ".part"
+	filePrefix, tempPrefix   = "recording-", "making-"
+	partSuffix, trackVariant = ".part", "track_"
 
 	// If a file is incomplete because a read from a holder failed during its build, the store serves it for
 	// rebuildPause before it tries to build it again.
@@ -99,7 +99,7 @@ func IndexOf(f *os.File) (index Index, size int64, err error) {
 	if err != nil {
 		return index, 0, err
 	}
-	b, err := os.ReadFile(f.Name() + indexSuffix)
+	b, err := readIndex(f.Name())
 	if err == nil {
 		err = json.Unmarshal(b, &index)
 	}
@@ -124,11 +124,12 @@ func (b *builder) open(ctx context.Context, id rotunda.RoomID, variant string, b
 		if err != nil {
 			return nil, err
 		}
-		stem := b.disk.fileStem(id, room, variant)
-		if f, err := openCached(stem); !errors.Is(err, fs.ErrNotExist) {
+		b.disk.requested.update(id, func(set *bool) { *set = true })
+		stem, indexed := b.disk.fileStem(id, room, variant), !strings.HasPrefix(variant, trackVariant)
+		if f, err := b.disk.openCached(stem, indexed); !errors.Is(err, fs.ErrNotExist) {
 			return f, err
 		}
-		if f, err := openCached(stem + partSuffix); err == nil {
+		if f, err := b.disk.openCached(stem+partSuffix, indexed); err == nil {
 			if !b.improvable(ctx, id, room, variant) {
 				return f, nil
 			}
@@ -213,19 +214,6 @@ func (b *builder) improvable(ctx context.Context, id rotunda.RoomID, room Room, 
 	return err == nil && slices.ContainsFunc(st.missing, func(n rotunda.NodeID) bool { return !slices.Contains(v.missing, n) })
 }
 
-// openCached opens the file whose path is stem followed by a hash, and marks it as recently used.
-func openCached(stem string) (*os.File, error) {
-	dir, prefix := filepath.Dir(stem), filepath.Base(stem)+"="
-	for _, name := range names(dir, prefix) {
-		if !strings.ContainsAny(name[len(prefix):], "+.") {
-			path := filepath.Join(dir, name)
-			_ = os.Chtimes(path, time.Time{}, time.Now()) // a failure affects only the order of eviction
-			return os.Open(path)
-		}
-	}
-	return nil, fs.ErrNotExist
-}
-
 // cache calls write to fill a temporary file, and renames the file to the path that place returns for the hash of its
 // content. If any step fails, it removes the file.
 func (b *builder) cache(id rotunda.RoomID, write func(io.Writer) error, place func(hash string) (string, error)) (string, error) {
@@ -246,7 +234,7 @@ func (b *builder) cache(id rotunda.RoomID, write func(io.Writer) error, place fu
 	if err := errors.Join(out.Flush(), b.disk.files.Sync(temp), temp.Close()); err != nil {
 		return "", err
 	}
-	path, err := place(hex.EncodeToString(hash.Sum(nil)[:16]))
+	path, err := place(hashName(hash))
 	if err != nil {
 		return "", err
 	}
@@ -279,7 +267,6 @@ func (b *builder) settledView(ctx context.Context, id rotunda.RoomID, room Room)
 			return nil, err
 		}
 		if v.open = room.Ended && v.recording(); !v.open || time.Now().After(deadline) {
-			v.findCopies(b.cfg.Node)
 			return v, nil
 		}
 		select {
@@ -299,18 +286,36 @@ func (b *builder) buildFile(ctx context.Context, id rotunda.RoomID, room Room, l
 	p := fileWriter{begins: room.TrimStart, ends: room.TrimEnd, cuts: room.Cuts, last: map[rotunda.SSRC]int{}}
 	sources := b.surveyor.allSources(ctx, id, v, slowLimits)
 	p.Languages = languages(sources, room)
-	uploads := findUploads(room, sources)
+	uploads, finder := findUploads(room, sources), findGaps(room, sources)
 	from := newProgram(room.withoutDropped(sources), language, room.Speakers, b.cfg.Codecs)
-	finder := findGaps(room, from.tracks)
 	from.tracks = withoutCutInterpretation(from.tracks, room.Cuts)
+	write := func(w io.Writer) error {
+		played := b.play(w, id, from, &p)
+		if ignoreError(ErrNone, played) != nil {
+			return played
+		}
+		if _, err := b.surveyor.review(ctx, id, room, v); err != nil {
+			return err
+		}
+		gaps := finder.gaps(language, v.known.Losses)
+		// An unreachable holder usually has the audio of an interruption. It may never return, so damage is named at once.
+		if len(gaps) == 0 || v.incomplete() && (p.writer == nil || !slices.ContainsFunc(v.known.Losses, func(l loss) bool { return l.Kind == lost })) {
+			return played
+		}
+		b.cfg.Logger.Warn("a recording has gaps", "room", id, "gaps", len(gaps), "first", gaps[0].From)
+		if p.Gaps = gaps; p.writer != nil {
+			return played
+		}
+		// All audio is lost. A silent frame gives the gaps a file.
+		if err := p.frame(w, segment.TicksOf(gaps[0].From.UnixMicro()), &rotunda.Frame{Payload: opus.Silence()}); err != nil || p.writer == nil {
+			return ErrNone
+		}
+		return p.writer.Close()
+	}
 	path, err := "", ErrNone
-	if len(from.tracks) > 0 {
-		path, err = b.cache(id, func(w io.Writer) error { return b.play(w, id, from, &p) }, func(hash string) (string, error) {
+	if len(from.tracks)+len(v.known.Losses)+len(room.Recoveries) > 0 {
+		path, err = b.cache(id, write, func(hash string) (string, error) {
 			p.Uploads = uploads()
-			if gaps := finder.gaps(); len(gaps) > 0 && !v.incomplete() { // otherwise an unreachable holder may have the audio
-				p.Gaps = gaps
-				b.cfg.Logger.Warn("a recording lacks audio that no node recorded", "room", id, "gaps", len(gaps), "first", gaps[0].From)
-			}
 			path, err := b.place(ctx, id, room, language, hash, v)
 			if err != nil {
 				return "", err
@@ -380,7 +385,7 @@ func (d *disk) writeIndex(path string, p *fileWriter) error {
 	_, replaced, _ := measure(path + indexSuffix)
 	index, err := p.encodeIndex()
 	if err == nil {
-		err = d.files.Replace(path+indexSuffix, index)
+		err = d.files.Replace(path+indexSuffix, withSum(index))
 	}
 	_, n, _ := measure(path + indexSuffix)
 	d.cached.Add(n - replaced)

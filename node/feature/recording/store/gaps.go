@@ -1,34 +1,33 @@
 package store
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"time"
 
 	"rotunda"
+	"rotunda/control/room"
 	"rotunda/node/feature/recording/segment"
 )
 
 const (
-	// gapMin is the shortest loss that is reported. An ordinary failover loses less.
+	// gapMin is the shortest gap that is reported if no recorder has received its audio, as when a speaker's connection fails.
 	gapMin = 3 * time.Second
 	// gapFramesMin is the least number of frames that a speaker sends in gapMin, with DTX.
 	gapFramesMin = 7
+	// skipMax is how many consecutive frames a healthy stream may lack, because of packet loss or because they arrived after a mute.
+	skipMax = 25
 	// recoveryLead is how long before its event in the log a recovery may have taken effect.
 	recoveryLead = 2 * time.Second
+	// reconnectMax is how long a gap lasts after an interruption if the speaker does not return.
+	reconnectMax = segmentDuration + writeEvery
 )
 
-// Gap is a period in which a speaker was live, but no node recorded them.
+// Gap is a period in which a speaker was live, but the recording lacks their audio.
 type Gap struct {
 	From  time.Time `json:"from"`
 	Until time.Time `json:"until"`
-}
-
-// gapProbe finds the packets of one speaker on both sides of a room.Recovery.
-type gapProbe struct {
-	ssrc          rotunda.SSRC
-	since, at     time.Time // since when the speaker could be recorded, and the time of the recovery
-	republished   bool
-	before, after probedPacket // zero: none
 }
 
 type probedPacket struct {
@@ -37,95 +36,209 @@ type probedPacket struct {
 	seq    rotunda.Seq
 }
 
+// run is a series of packets with consecutive sequence numbers. A mute or a pause skips no numbers, so a run lacks no audio.
+type run struct{ first, last probedPacket }
+
+// hole is the time between two runs. A zero packet means that there is no run on that side.
+type hole struct {
+	Period
+	before, after probedPacket
+}
+
+// skipped returns the number of frames that one session has lost in the hole, or 0 if the hole is not within a session.
+func (h hole) skipped() int64 {
+	if h.before.origin == 0 || h.after.origin == 0 || h.before.epoch != h.after.epoch {
+		return 0
+	}
+	return int64(h.after.seq) - int64(h.before.seq) - 1
+}
+
+// joinRuns returns the union of the runs.
+func joinRuns(runs []run) (joined []run) {
+	slices.SortFunc(runs, func(a, b run) int {
+		return cmp.Or(cmp.Compare(a.first.epoch, b.first.epoch), cmp.Compare(a.first.seq, b.first.seq))
+	})
+	for _, r := range runs {
+		if n := len(joined) - 1; n < 0 || joined[n].last.epoch != r.first.epoch || joined[n].last.seq+1 < r.first.seq {
+			joined = append(joined, r)
+		} else if r.last.seq > joined[n].last.seq {
+			joined[n].last = r.last
+		}
+	}
+	return joined
+}
+
+// holesOf returns all time outside a speaker's runs, in order.
+func holesOf(runs []run) (holes []hole) {
+	runs = joinRuns(runs)
+	slices.SortFunc(runs, func(a, b run) int { return cmp.Compare(a.first.origin, b.first.origin) })
+	var h hole
+	for _, r := range runs {
+		if r.first.origin > h.From {
+			h.Until, h.after = r.first.origin, r.first
+			holes = append(holes, h)
+		}
+		if end := r.last.origin + frameMicros; end > h.From {
+			h = hole{Period: Period{From: end}, before: r.last}
+		}
+	}
+	h.Until, h.after = math.MaxInt64, probedPacket{}
+	return append(holes, h)
+}
+
+// gapOf returns the part of the hole that a holder's loss makes a gap. The result is empty if there is none.
+func (l loss) gapOf(h hole, ended time.Time) Period {
+	g := Period{max(h.From, l.From), min(h.Until, l.Until)}
+	if g.Until-g.From < frameMicros/2 {
+		return Period{}
+	}
+	switch l.Kind {
+	case skipped:
+		if g.Until-g.From < gapMin.Microseconds() {
+			return Period{}
+		}
+	case interrupted:
+		if g.Until = h.Until; h.skipped() == 0 {
+			g.Until = min(g.Until, l.Until+reconnectMax.Microseconds())
+			if end := ended.UnixMicro(); end > l.Until {
+				g.Until = min(g.Until, end)
+			}
+		}
+		if h.skipped() <= gapFramesMin && g.Until-g.From <= gapFramesMin*frameMicros && h.after.origin != 0 {
+			return Period{}
+		}
+	default:
+		if inner := h.From > l.From && h.Until < l.Until; inner && h.skipped() <= skipMax {
+			return Period{}
+		}
+	}
+	return g
+}
+
+// recoveryGap returns the part of the hole that a recovery makes a gap. since is when the speaker could first be recorded.
+func recoveryGap(r room.Recovery, since time.Time, h hole) Period {
+	at, split := r.At.UnixMicro(), r.At.Add(-recoveryLead).UnixMicro()
+	g := Period{max(h.From, since.UnixMicro()), h.Until}
+	if h.skipped() > 0 {
+		if h.skipped() <= gapFramesMin || h.From > at || h.Until <= split || g.Until-g.From <= gapFramesMin*frameMicros {
+			return Period{}
+		}
+		return g
+	}
+	var missed bool
+	switch late := h.Until - at; {
+	case r.Dropped:
+		if missed = true; late > reconnectMax.Microseconds() {
+			g.Until = at
+		}
+	case late > gapMin.Microseconds(): // the session ended before the recovery
+		missed, g.Until = !r.Republished && h.before.origin != 0, at
+	default: // a microphone keeps its numbering when it is published again; a new one may precede the subscription by a second
+		missed = int64(h.after.seq)-int64(h.before.seq) > gapFramesMin+int64(time.Second/rotunda.FrameDuration)
+	}
+	if !missed || !h.contains(split) || g.Until-g.From < gapMin.Microseconds() {
+		return Period{}
+	}
+	return g
+}
+
+// voice identifies a speaker on the floor or in a channel.
+type voice struct {
+	ssrc     rotunda.SSRC
+	language string
+}
+
 // gapFinder finds the gaps of a recording while its segments are read. It is not safe for concurrent use.
 type gapFinder struct {
 	room   Room
-	probes []*gapProbe
-	unread map[int]segment.Source // by index in the sources
+	runs   map[voice][]run
+	unread map[voice]map[int]segment.Source // by index in the sources
 }
 
 // findGaps returns a gapFinder, and changes the sources so that it sees the packets that are read from them.
 func findGaps(room Room, sources []segment.Source) *gapFinder {
-	f := &gapFinder{room: room, unread: map[int]segment.Source{}}
-	for _, r := range room.Recoveries {
-		for _, ssrc := range r.Speakers {
-			if room.Speakers[ssrc] {
-				since := slices.MaxFunc([]time.Time{r.Since.Add(room.RecordAfter), room.ConsentedAt[ssrc], room.TrimStart}, time.Time.Compare)
-				f.probes = append(f.probes, &gapProbe{ssrc: ssrc, since: since, at: r.At, republished: r.Republished})
-			}
-		}
-	}
+	f := &gapFinder{room: room, runs: map[voice][]run{}, unread: map[voice]map[int]segment.Source{}}
 	for i, s := range sources {
+		if s.SSRC == premixSSRC {
+			continue
+		}
+		v := voice{s.SSRC, s.Label.Language()}
 		sources[i].Read = func() ([]segment.Packet, error) {
-			delete(f.unread, i)
+			delete(f.unread[v], i)
 			packets, err := s.Read()
-			for _, p := range f.probes {
-				if p.ssrc == s.SSRC {
-					p.observe(s.Epoch, packets)
-				}
+			runs := make([]run, len(packets))
+			for i, p := range packets {
+				seen := probedPacket{p.Origin, s.Epoch, p.Seq}
+				runs[i] = run{seen, seen}
 			}
+			f.runs[v] = append(f.runs[v], joinRuns(runs)...)
 			return packets, err
 		}
-		if slices.ContainsFunc(f.probes, func(p *gapProbe) bool { return p.ssrc == s.SSRC }) {
-			f.unread[i] = sources[i]
+		if f.unread[v] == nil {
+			f.unread[v] = map[int]segment.Source{}
 		}
+		f.unread[v][i] = sources[i]
 	}
 	return f
 }
 
-func (p *gapProbe) observe(epoch rotunda.Epoch, packets []segment.Packet) {
-	split := p.at.Add(-recoveryLead).UnixMicro()
-	for _, packet := range packets {
-		switch seen := (probedPacket{packet.Origin, epoch, packet.Seq}); {
-		case seen.origin <= split && seen.origin > p.before.origin:
-			p.before = seen
-		case seen.origin > split && (p.after.origin == 0 || seen.origin < p.after.origin):
-			p.after = seen
-		}
+// holes returns the time without audio of a voice.
+func (f *gapFinder) holes(v voice) []hole {
+	for _, i := range sortedKeys(f.unread[v]) { // playback skips the segments outside the trim points
+		_, _ = f.unread[v][i].Read() // a failure marks the file as incomplete
 	}
+	f.runs[v] = joinRuns(f.runs[v])
+	return holesOf(slices.Clone(f.runs[v]))
 }
 
-// gap returns the period without packets, and whether audio was lost in it. A mute or a pause skips no sequence numbers, and
-// a microphone keeps its numbering when it is published again.
-func (p *gapProbe) gap() (g Gap, lost bool) {
-	g = Gap{From: time.UnixMicro(max(p.before.origin, p.since.UnixMicro())).UTC(), Until: p.at}
-	resumed := time.UnixMicro(p.after.origin).UTC()
-	if p.after.origin == 0 || p.after.epoch != p.before.epoch && resumed.Sub(p.at) > gapMin {
-		return g, !p.republished && p.before.origin != 0 // the session ended before the recovery
+// gaps returns the gaps of the floor or of a channel, in order and without overlaps. The log's recoveries and the holders' losses say
+// where to look, and the packets show whether audio is missing there. Call it after the program has been played.
+func (f *gapFinder) gaps(language string, losses []loss) []Gap {
+	var all []Period
+	for _, l := range losses {
+		switch {
+		case !f.room.Speakers[l.SSRC] || l.Language != "" && l.Language != language:
+		case l.Kind == misplaced:
+			all = append(all, l.Period)
+		default:
+			for _, h := range f.holes(voice{l.SSRC, l.Language}) {
+				all = append(all, l.gapOf(h, f.room.EndedAt))
+			}
+		}
 	}
-	skipped := int64(p.after.seq) - int64(p.before.seq)
-	if lostUntil := time.UnixMicro(p.before.origin).Add(time.Duration(skipped) * rotunda.FrameDuration); lostUntil.After(g.Until) {
-		g.Until = lostUntil.UTC() // the speaker's node became reachable only after the recovery
+	for _, r := range f.room.Recoveries {
+		if r.Suspended { // clocks may differ between the two events
+			all = append(all, Period{min(r.Since.UnixMicro(), r.At.UnixMicro()), r.At.Add(f.room.RecordAfter).UnixMicro()})
+		}
+		for _, ssrc := range r.Speakers {
+			if !f.room.Speakers[ssrc] {
+				continue
+			}
+			since := slices.MaxFunc([]time.Time{r.Since.Add(f.room.RecordAfter), f.room.ConsentedAt[ssrc]}, time.Time.Compare)
+			for _, h := range f.holes(voice{ssrc: ssrc}) {
+				all = append(all, recoveryGap(r, since, h))
+			}
+		}
 	}
-	if resumed.Sub(g.Until) <= gapMin {
-		g.Until = resumed
-	}
-	if p.after.epoch != p.before.epoch { // the first frames of a new session may precede the recorder's subscription
-		skipped -= int64(time.Second / rotunda.FrameDuration)
-	}
-	return g, skipped > gapFramesMin
+	return f.room.editGaps(all)
 }
 
-// gaps returns the gaps between the trim points, in order and without overlaps. Call it after the program has been played.
-func (f *gapFinder) gaps() (merged []Gap) {
-	for _, s := range f.unread { // playback skips the segments outside the trim points
-		_, _ = s.Read() // a failure marks the file as incomplete
-	}
-	var all []Gap
-	for _, p := range f.probes {
-		g, lost := p.gap()
-		if end := f.room.TrimEnd; !end.IsZero() && g.Until.After(end) {
-			g.Until = end
+// editGaps applies the trim points and cuts to the periods, and merges those that overlap.
+func (r Room) editGaps(all []Period) (merged []Gap) {
+	slices.SortFunc(all, func(a, b Period) int { return cmp.Compare(a.From, b.From) })
+	for _, p := range all {
+		g := Gap{time.UnixMicro(p.From).UTC(), time.UnixMicro(p.Until).UTC()}
+		if g.From.Before(r.TrimStart) {
+			g.From = r.TrimStart
 		}
-		if lost && g.Until.Sub(g.From) >= gapMin && !f.room.Cuts.Cover(g.From, g.Until) {
-			all = append(all, g)
+		if !r.TrimEnd.IsZero() && g.Until.After(r.TrimEnd) {
+			g.Until = r.TrimEnd
 		}
-	}
-	slices.SortFunc(all, func(a, b Gap) int { return a.From.Compare(b.From) })
-	for _, g := range all {
-		if last := len(merged) - 1; last < 0 || g.From.After(merged[last].Until) {
+		switch last := len(merged) - 1; {
+		case !g.From.Before(g.Until) || r.Cuts.Cover(g.From, g.Until):
+		case last < 0 || g.From.After(merged[last].Until):
 			merged = append(merged, g)
-		} else if g.Until.After(merged[last].Until) {
+		case g.Until.After(merged[last].Until):
 			merged[last].Until = g.Until
 		}
 	}

@@ -1,8 +1,11 @@
 package store
 
 import (
+	"slices"
 	"testing"
 	"time"
+
+	"pgregory.net/rapid"
 
 	"rotunda"
 	"rotunda/control/room"
@@ -13,35 +16,108 @@ import (
 func TestGaps(t *testing.T) {
 	at := func(second int64) time.Time { return time.Unix(2e9+second, 0) }
 	source := func(epoch rotunda.Epoch, seq rotunda.Seq, second int64) segment.Source {
-		packets := []segment.Packet{{Seq: seq, Origin: at(second).UnixMicro()}}
+		packets := []segment.Packet{{Seq: seq, Origin: at(second).Add(-rotunda.FrameDuration).UnixMicro()}}
 		return segment.Source{Track: segment.Track{SSRC: 1, Epoch: epoch}, Read: func() ([]segment.Packet, error) { return packets, nil }}
 	}
 	for name, c := range map[string]struct {
-		next        segment.Source
-		republished bool
-		since       int64
-		trimEnd     time.Time
-		want        time.Duration
+		next                 segment.Source
+		republished, dropped bool
+		since                int64
+		trimEnd              time.Time
+		want                 time.Duration
 	}{
 		"the speaker talked on":      {next: source(1, 3000, 60), want: 50 * time.Second},
 		"their edge returned later":  {next: source(1, 3500, 70), want: 60 * time.Second},
-		"they muted at the recovery": {next: source(1, 3000, 90), want: 50 * time.Second},
+		"they muted at some time":    {next: source(1, 3000, 90), want: 80 * time.Second},
 		"the speaker left meanwhile": {next: source(1, 499, 9), want: 50 * time.Second},
 		"the speaker was muted":      {next: source(1, 501, 59)},
 		"the recording was stopped":  {next: source(1, 3100, 62), since: 60},
 		"a partition healed":         {next: source(2, 3000, 60), republished: true, want: 50 * time.Second},
 		"the speaker reconnected":    {next: source(2, 3, 60), republished: true},
-		"trimmed to the limit":       {next: source(1, 3000, 60), trimEnd: at(13), want: gapMin},
-		"trimmed to below the limit": {next: source(1, 3000, 60), trimEnd: at(13).Add(-time.Millisecond)},
+		"the room followed its host": {next: source(2, 1, 60)},
+		"their node restarted":       {next: source(2, 1, 62), dropped: true, want: 52 * time.Second},
+		"they returned much later":   {next: source(2, 1, 600), dropped: true, want: 50 * time.Second},
+		"trimmed inside the gap":     {next: source(1, 3000, 60), trimEnd: at(12), want: 2 * time.Second},
+		"trimmed before the gap":     {next: source(1, 3000, 60), trimEnd: at(10)},
 	} {
-		recovery := room.Recovery{At: at(60), Since: at(c.since), Speakers: []rotunda.SSRC{1}, Republished: c.republished}
+		recovery := room.Recovery{At: at(60), Since: at(c.since), Speakers: []rotunda.SSRC{1}, Republished: c.republished, Dropped: c.dropped}
 		r := Room{Speakers: map[rotunda.SSRC]bool{1: true}, Recoveries: []room.Recovery{recovery, recovery}, RecordAfter: 2 * time.Second, TrimEnd: c.trimEnd}
 		var got time.Duration
-		for _, g := range findGaps(r, []segment.Source{source(1, 500, 10), c.next}).gaps() {
+		for _, g := range findGaps(r, []segment.Source{source(1, 500, 10), c.next}).gaps("", nil) {
 			got += g.Until.Sub(g.From)
 		}
-		if got != c.want {
+		if got.Round(time.Second) != c.want {
 			t.Errorf("%s: %v are missing, want %v", name, got, c.want)
 		}
 	}
+}
+
+// frames returns the period of the frames from first up to end, counted from the start of the room.
+func frames(first, end int) Period {
+	return Period{began.UnixMicro() + int64(first)*frameMicros, began.UnixMicro() + int64(end)*frameMicros}
+}
+
+func periodsOf(gaps []Gap) (all []Period) {
+	for _, g := range gaps {
+		all = append(all, Period{g.From.UnixMicro(), g.Until.UnixMicro()})
+	}
+	return all
+}
+
+// One holder reports a loss in the frames 100 to 300, and the room ends at frame 1000.
+func TestGapsOfALoss(t *testing.T) {
+	type stored struct {
+		epoch      rotunda.Epoch
+		first, end int
+	}
+	for name, c := range map[string]struct {
+		kind lossKind
+		runs []stored
+		want []Period
+	}{
+		"another holder has it":          {lost, []stored{{1, 0, 200}, {1, 150, 500}}, nil},
+		"that holder lost two packets":   {lost, []stored{{1, 0, 200}, {1, 202, 500}}, nil},
+		"that holder lacks a second":     {lost, []stored{{1, 0, 200}, {1, 250, 500}}, []Period{frames(200, 250)}},
+		"its last frame is missing":      {lost, []stored{{1, 0, 299}, {1, 300, 500}}, []Period{frames(299, 300)}},
+		"nothing remains":                {lost, nil, []Period{frames(100, 300)}},
+		"the stream continues elsewhere": {interrupted, []stored{{1, 0, 500}}, nil},
+		"the speaker moves at once":      {interrupted, []stored{{1, 0, 200}, {2, 203, 500}}, nil},
+		"the speaker reconnects":         {interrupted, []stored{{1, 0, 200}, {2, 400, 500}}, []Period{frames(200, 400)}},
+		"the speaker does not return":    {interrupted, []stored{{1, 0, 200}}, []Period{frames(200, 1000)}},
+		"an outage":                      {skipped, []stored{{1, 0, 100}, {1, 300, 500}}, []Period{frames(100, 300)}},
+		"the speaker has uploaded it":    {skipped, []stored{{1, 0, 100}, {segment.Backfill, 102, 298}, {1, 300, 500}}, nil},
+		"a wrong clock":                  {misplaced, []stored{{1, 0, 500}}, []Period{frames(100, 300)}},
+	} {
+		var sources []segment.Source
+		for _, r := range c.runs {
+			var packets []segment.Packet
+			for n := r.first; n < r.end; n++ {
+				packets = append(packets, segment.Packet{Seq: rotunda.Seq(n + 1), Origin: frames(n, n).From})
+			}
+			sources = append(sources, segment.Source{Track: segment.Track{SSRC: 1, Epoch: r.epoch}, Read: func() ([]segment.Packet, error) { return packets, nil }})
+		}
+		r := Room{Speakers: map[rotunda.SSRC]bool{1: true}, EndedAt: time.UnixMicro(frames(0, 1000).Until)}
+		losses := []loss{{1, "", c.kind, frames(100, 300)}, {1, "es", lost, frames(0, 900)}, {2, "", lost, frames(0, 900)}}
+		if got := periodsOf(findGaps(r, sources).gaps("", losses)); !slices.Equal(got, c.want) {
+			t.Errorf("%s: gaps %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestJoinedLossesAreBoundedAndCoverAll(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var all []loss
+		for _, first := range rapid.SliceOfN(rapid.IntRange(0, 1e6), 0, 2*lossesMax).Draw(t, "starts") {
+			all = append(all, loss{rotunda.SSRC(1 + first%3), "", lost, frames(first, first+1+first%50)})
+		}
+		joined := joinLosses(all)
+		if len(joined) > lossesMax || !slices.Equal(joinLosses(joined, all), joined) {
+			t.Fatalf("%d losses, which change when they are joined again", len(joined))
+		}
+		for _, l := range all {
+			if !slices.ContainsFunc(joined, func(j loss) bool { return j.SSRC == l.SSRC && j.From <= l.From && l.Until <= j.Until }) {
+				t.Fatalf("%v is not covered", l)
+			}
+		}
+	})
 }

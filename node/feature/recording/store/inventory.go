@@ -14,7 +14,7 @@ type Inventory map[rotunda.RoomID]int64
 // Location says where a recording is stored.
 type Location struct {
 	Room rotunda.RoomID `json:"room"`
-	// State is one of ok, live, single (one copy), incomplete (a holder with audio of its own is unreachable),
+	// State is one of ok, live, single (fewer than two complete copies), incomplete (a holder with audio of its own is unreachable),
 	// unavailable (no copy is reachable), unknown (the log does not know the recording), deleting, and unchecked (the
 	// log cannot be read on this node).
 	State       string           `json:"state"`
@@ -130,7 +130,7 @@ func (sv *surveyor) locate(ctx context.Context, l *Location) string {
 	}
 	l.Bucket = len(uploaded) > 0
 	switch none := len(l.Nodes) == 0 && !l.Bucket; {
-	case none && len(v.missing)+len(v.lost) == 0 && v.empty():
+	case none && len(v.missing)+len(v.lost)+len(v.known.Losses) == 0 && v.empty():
 		return ""
 	case none:
 		return "unavailable"
@@ -138,7 +138,7 @@ func (sv *surveyor) locate(ctx context.Context, l *Location) string {
 		return "live"
 	case len(v.missing) > 0:
 		return "incomplete"
-	case len(l.Nodes) < 2 && !l.Bucket:
+	case !v.redundant(2):
 		return "single"
 	}
 	return "ok"

@@ -31,7 +31,7 @@ func TestListingOfAMonth(t *testing.T) {
 		}
 		return response, err
 	}}}
-	if got, err := sv.listPeer(t.Context(), "b", testRoom); err != nil || !got.Open || !slices.Equal(got.Segments, want.Segments) {
+	if got, err := sv.listPeer(t.Context(), "b", testRoom, false); err != nil || !got.Open || !slices.Equal(got.Segments, want.Segments) {
 		t.Errorf("listed %d segments (%v), want all %d in order", len(got.Segments), err, len(want.Segments))
 	}
 	if _, ok := want.page(segmentInfo{Begun: 1}); ok {

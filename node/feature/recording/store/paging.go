@@ -40,8 +40,8 @@ func (l listing) page(after segmentInfo) (listing, bool) {
 }
 
 // listPeer fetches all pages of a peer's listing. It keeps the state of the first page, which precedes all of the segments.
-func (sv *surveyor) listPeer(ctx context.Context, node rotunda.NodeID, id rotunda.RoomID) (all listing, err error) {
-	err = sv.callJSON(ctx, node, request{Room: id, After: &segmentInfo{}}, &all)
+func (sv *surveyor) listPeer(ctx context.Context, node rotunda.NodeID, id rotunda.RoomID, scrub bool) (all listing, err error) {
+	err = sv.callJSON(ctx, node, request{Room: id, After: &segmentInfo{}, Scrub: scrub}, &all)
 	for page := all; err == nil && page.More; {
 		if len(page.Segments) == 0 {
 			return listing{}, fmt.Errorf("%w: an empty page is not the last", errResponse)

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -31,6 +32,7 @@ type request struct {
 	Room      rotunda.RoomID `json:"room"`
 	Segments  []segmentInfo  `json:"pieces,omitempty"`
 	After     *segmentInfo   `json:"after,omitempty"`     // where the page begins (see listing.page)
+	Scrub     bool           `json:"scrub,omitempty"`     // verify the room's files before listing them
 	Copy      bool           `json:"copy,omitempty"`      // replicate the room; the response is empty
 	Inventory bool           `json:"inventory,omitempty"` // list all rooms; the response is an Inventory
 	Full      rotunda.NodeID `json:"full,omitempty"`      // the caller, which has no space for recordings; the response is empty
@@ -95,6 +97,9 @@ func (s *Store) Serve(ctx context.Context, message []byte) (response []byte) {
 	case q.Copy:
 		s.replicator.queueCopy(q.Room)
 	case q.After != nil:
+		if q.Scrub {
+			s.disk.scrub(time.Now(), q.Room)
+		}
 		all, err := s.surveyor.listing(q.Room)
 		if page, ok := all.page(*q.After); ok && err == nil {
 			response, _ = json.Marshal(page)
@@ -122,12 +127,17 @@ func (sv *surveyor) listing(id rotunda.RoomID) (listing, error) {
 	if err != nil {
 		return listing{}, err
 	}
-	held.Overflow = held.Overflow || sv.disk.overflowed.get(id)
 	t, open := sv.recorders.get(id)
 	if t != nil && !open {
 		open = !t.write(time.Now(), true)
 	}
 	segments, err := sv.recorders.listSegments(id)
+	if err != nil {
+		return listing{}, err
+	}
+	after, err := sv.disk.readState(id) // listing the segments may have revealed damage
+	maps.DeleteFunc(held.Covers, func(node rotunda.NodeID, _ string) bool { return after.Covers[node] == "" })
+	held.Losses, held.Overflow = held.merge(after).Losses, held.Overflow || sv.disk.overflowed.get(id)
 	return listing{Segments: segments, State: held, Open: open, Attachment: sv.disk.heldAttachment(id, held)}, err
 }
 
@@ -156,11 +166,20 @@ func (sv *surveyor) callJSON(ctx context.Context, node rotunda.NodeID, q request
 type fetchLimits struct {
 	batchBytes  int64         // bytes of segments in one response
 	listTimeout time.Duration // timeout for a listing
+	scrub       bool          // holders verify their files first
 }
 
 // slowLimits applies to building a file, which can wait for slow holders. fastLimits applies when a user is waiting, as
 // for rewinding a live room.
-var slowLimits, fastLimits = fetchLimits{cascade.FetchedMax, time.Minute}, fetchLimits{cascade.FetchedMax / 8, 2 * time.Second}
+var (
+	slowLimits = fetchLimits{batchBytes: cascade.FetchedMax, listTimeout: time.Minute}
+	fastLimits = fetchLimits{batchBytes: cascade.FetchedMax / 8, listTimeout: 2 * time.Second}
+)
+
+func (l fetchLimits) scrubbing(scrub bool) fetchLimits {
+	l.scrub = scrub
+	return l
+}
 
 // fetcher reads a peer's segments in batches.
 type fetcher struct {

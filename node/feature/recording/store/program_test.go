@@ -159,6 +159,7 @@ func TestOnlyHomePremixes(t *testing.T) {
 			m.logged.Premix = home
 			s, ctx := m.stores["a"], t.Context()
 			go s.Run(ctx)
+			t.Cleanup(func() { <-s.builder.stopped })
 			payloads := [][]byte{tone(t, 440), tone(t, 700)}
 			for n := range 50 * 50 {
 				now := time.Now()

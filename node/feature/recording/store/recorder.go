@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -59,7 +58,10 @@ type Recorder struct {
 	arrived   time.Time                         // when that packet was added
 	consented map[rotunda.SSRC]int64            // see ConsentTimes
 	coverage  map[rotunda.SSRC]*speakerCoverage // of the speakers who may upload missing audio
-	lead      time.Duration                     // of the room's timeline over the local clock
+	timeline  func(time.Time) time.Time         // converts a local time to the room's timeline
+	newest    map[rotunda.SSRC]arrival
+	lag       time.Duration // from the last packet's Origin to its arrival
+	lagOf     rotunda.SSRC  // that packet's speaker
 
 	mayOverflow bool               // the room may be stored in the bucket
 	overflow    []*overflowSegment // oldest first
@@ -75,19 +77,23 @@ type labeledTrack struct {
 // openSegment is a segment that is being written.
 type openSegment struct {
 	segmentInfo
-	block segment.Block // packets since the last write
-	since time.Time
-	last  time.Time // arrival of the last packet
+	block  segment.Block // packets since the last write
+	since  time.Time
+	last   time.Time // arrival of the last packet
+	newest int64     // the latest Origin
 
 	// The recorder's writing mutex guards the rest.
 	blocks    []segment.Block // not encrypted yet
 	unwritten []byte          // encrypted but not written; already counted in disk.used
 	partial   segment.Block   // the packets of unwritten
 	overflows bool            // the remaining blocks bypass the disk
+	discarded bool            // a block exceeded the storage limit
 	sealing   *segment.Writer // nil until the file is created
 	file      *os.File
-	unsynced  []byte    // written since the last sync
-	synced    time.Time // zero until the file and its directory entry are synced
+	name      segmentInfo // of the file
+	sum       checksum    // of the encrypted blocks
+	unsynced  []byte      // written since the last sync
+	synced    time.Time   // zero until the file and its directory entry are synced
 }
 
 // Add records a copy of a floor speaker's packet that arrived at now.
@@ -98,7 +104,7 @@ func (t *Recorder) Add(now time.Time, id segment.Track, p *segment.Packet) {
 func (t *Recorder) add(now time.Time, id labeledTrack, p *segment.Packet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.failed != nil {
+	if t.watchStream(now, id, p); t.failed != nil {
 		return
 	}
 	v := t.segments[id]
@@ -113,7 +119,7 @@ func (t *Recorder) add(now time.Time, id labeledTrack, p *segment.Packet) {
 	if c := t.coverage[id.SSRC]; c != nil {
 		c.arrive(probedPacket{p.Origin, id.Epoch, p.Seq})
 	}
-	v.last, t.origin, t.arrived = now, p.Origin, now
+	v.last, v.newest, t.origin, t.arrived = now, max(v.newest, p.Origin), p.Origin, now
 	if v.block.Size() > waitingMax {
 		t.failed = errSlow
 	}
@@ -152,7 +158,7 @@ func (t *Recorder) write(now time.Time, over bool) (done bool) {
 		failure = cmp.Or(failure, err)
 		if i < len(closing) && (err == nil || abandon || errors.Is(err, ErrFull)) {
 			finished[v] = true
-			failure = cmp.Or(failure, t.close(v))
+			failure = cmp.Or(failure, t.finish(v, err == nil))
 		}
 	}
 	t.mu.Lock()
@@ -251,10 +257,10 @@ func (t *Recorder) flush(v *openSegment) error {
 		if len(v.unwritten) == 0 {
 			sealed := v.sealing.Seal(nil, &v.blocks[0])
 			if err := t.disk.reserve(len(sealed)); err != nil {
-				v.blocks = nil
+				v.blocks, v.discarded = nil, true
 				return err
 			}
-			v.unwritten, v.partial, v.blocks = sealed, v.blocks[0], v.blocks[1:]
+			v.unwritten, v.partial, v.blocks, v.sum = sealed, v.blocks[0], v.blocks[1:], v.sum.add(sealed)
 		}
 		n, err := v.file.Write(v.unwritten)
 		if v.unsynced, v.unwritten = append(v.unsynced, v.unwritten[:n]...), v.unwritten[n:]; err != nil {
@@ -294,19 +300,38 @@ func (t *Recorder) create(v *openSegment) error {
 		return err
 	}
 	// A segment copied from another node may already have this name. If so, lower Begun until the name is unused.
-	for name := v.segmentInfo; ; name.Begun-- {
-		v.file, err = os.OpenFile(d.path(t.id, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-		if !errors.Is(err, fs.ErrExist) {
-			break
-		}
+	v.name = v.segmentInfo
+	for exists(d.path(t.id, v.name)) {
+		v.name.Begun--
+	}
+	path := d.path(t.id, v.name)
+	d.writing.Store(path, true)
+	if err = d.commitEntry("", d.entryPath(t.id, v.name, nil)); err == nil {
+		v.file, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	}
 	if err != nil {
+		_ = os.Remove(d.entryPath(t.id, v.name, nil)) // if it stays, it counts as an interruption
+		d.writing.Delete(path)
 		return err
 	}
 	var salt [segment.SaltSize]byte
 	rand.Read(salt[:])
-	v.sealing = segment.NewWriter(key, salt, v.Track)
+	v.sealing, v.sum = segment.NewWriter(key, salt, v.Track), checksumOf(key, nil, 0)
 	return nil
+}
+
+// finish closes a segment that accepts no more packets. saved means that its last write has succeeded. The entry of a file that lacks
+// packets stays open, like that of a crash. The caller holds t.writing.
+func (t *Recorder) finish(v *openSegment, saved bool) (err error) {
+	d := t.disk
+	if !saved || v.discarded {
+		d.noteLoss(t.id, v.loss(lost, v.Begun, v.newest+frameMicros))
+	}
+	if v.file != nil && saved && len(v.unwritten) == 0 && t.sync(v.last, v, true) == nil {
+		v.sum.last = v.newest
+		err = d.commitEntry(d.entryPath(t.id, v.name, nil), d.entryPath(t.id, v.name, &v.sum))
+	}
+	return errors.Join(err, t.close(v))
 }
 
 // close closes a segment's file and discards what is not written. The caller holds t.writing.
@@ -315,6 +340,7 @@ func (t *Recorder) close(v *openSegment) error {
 	if v.file == nil {
 		return nil
 	}
+	t.disk.writing.Delete(t.disk.path(t.id, v.name))
 	return v.file.Close()
 }
 
@@ -328,6 +354,7 @@ func (t *Recorder) drop(ssrc rotunda.SSRC) {
 			t.closing = append(t.closing, v)
 		}
 	}
+	delete(t.newest, ssrc)
 	t.overflow = slices.DeleteFunc(t.overflow, func(o *overflowSegment) bool { return o.involves(ssrc) })
 	t.closing = slices.DeleteFunc(t.closing, func(v *openSegment) bool {
 		if v.involves(ssrc) {

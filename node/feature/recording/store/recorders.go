@@ -41,7 +41,8 @@ func (rs *recorderSet) start(id rotunda.RoomID) *Recorder {
 	t := rs.recorders[id]
 	if t == nil {
 		t = &Recorder{cfg: rs.cfg, disk: rs.disk, id: id, segments: map[labeledTrack]*openSegment{}, started: time.Now()}
-		t.coverage = map[rotunda.SSRC]*speakerCoverage{}
+		t.coverage, t.newest = map[rotunda.SSRC]*speakerCoverage{}, map[rotunda.SSRC]arrival{}
+		t.timeline = func(now time.Time) time.Time { return now }
 		rs.recorders[id] = t
 	}
 	if t.stopped {
@@ -50,6 +51,7 @@ func (rs *recorderSet) start(id rotunda.RoomID) *Recorder {
 		t.mu.Lock()
 		t.failed, t.transient, t.reported = nil, false, time.Time{}
 		clear(t.coverage)
+		clear(t.newest)
 		t.mu.Unlock()
 	}
 	return t
@@ -73,8 +75,8 @@ func (rs *recorderSet) stop(id rotunda.RoomID) {
 // writersMax is how many rooms are written at a time. File systems commit concurrent syncs together.
 const writersMax = 32
 
-// write flushes all recorders. If all is set, it also closes their segments.
-func (rs *recorderSet) write(now time.Time, all bool) {
+// write flushes all recorders. If all is set, it also closes their segments. It returns the rooms whose recorders have finished.
+func (rs *recorderSet) write(now time.Time, all bool) (finished []rotunda.RoomID) {
 	var writers errgroup.Group
 	writers.SetLimit(writersMax)
 	for _, t := range rs.all() {
@@ -85,11 +87,13 @@ func (rs *recorderSet) write(now time.Time, all bool) {
 			defer rs.mu.Unlock()
 			if done && !active && t.stopped {
 				delete(rs.recorders, t.id)
+				finished = append(finished, t.id)
 			}
 			return nil
 		})
 	}
 	_ = writers.Wait() // recorders keep their own errors
+	return finished
 }
 
 func (rs *recorderSet) all() (all []*Recorder) {
@@ -153,7 +157,7 @@ func (rs *recorderSet) listSegments(id rotunda.RoomID) (all []segmentInfo, err e
 	if t, active := rs.get(id); t != nil {
 		t.write(time.Now(), !active)
 	}
-	segments, err := rs.disk.scan(id)
+	segments, err := rs.disk.verify(id, nil)
 	for _, g := range segments {
 		if g.Size > 0 {
 			all = append(all, g.segmentInfo)

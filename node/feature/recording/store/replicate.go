@@ -18,6 +18,10 @@ const (
 	replicateEvery = time.Minute
 	// surveyEvery is how long a confirmed copy on a live node is trusted without another check.
 	surveyEvery = time.Hour
+	// recentFor is how long after its end a recording is scrubbed and surveyed in every round, as are those that were requested.
+	recentFor = 15 * time.Minute
+	// Other recordings are scrubbed every scrubEvery, but at most scrubBudget bytes of them in a round.
+	scrubEvery, scrubBudget = 24 * time.Hour, 256 << 20
 	// blockSize is roughly how many bytes of a rewritten segment are encrypted together.
 	blockSize = 16 << 10
 )
@@ -36,12 +40,15 @@ type replicator struct {
 	comparer  *comparer
 	uploader  *uploader
 
-	rooms   perRoom[replication]
-	copying chan rotunda.RoomID // rooms to copy; requests are dropped when it is full, and peers repeat them
+	rooms    perRoom[replication]
+	copying  chan rotunda.RoomID // rooms to copy; requests are dropped when it is full, and peers repeat them
+	finished chan rotunda.RoomID // rooms that this node has just recorded; if it is full, the periodic check copies them
 }
 
 // replication is the state of a room's copies.
 type replication struct {
+	recorded        time.Time        // when this node stopped recording the room
+	behind          bool             // this node lacked audio of a peer at the last survey
 	queued          bool             // the room is in replicator.copying
 	surveyed        time.Time        // when the other holders were last queried
 	digest          string           // contentDigest at that time
@@ -49,9 +56,12 @@ type replication struct {
 	underReplicated bool             // see Stats.UnderReplicated
 }
 
-// replicate asks other nodes to copy the recordings that lack a complete second copy.
+// replicate scrubs recordings, and asks other nodes to copy those that lack a complete second copy.
 func (r *replicator) replicate(ctx context.Context, now time.Time) {
-	for _, id := range r.disk.stored() {
+	budget, rooms := int64(scrubBudget), r.disk.stored()
+	scrubbed := r.disk.scrubbed.all()
+	slices.SortStableFunc(rooms, func(a, b rotunda.RoomID) int { return scrubbed[a].at.Compare(scrubbed[b].at) })
+	for _, id := range rooms {
 		if t, _ := r.recorders.get(id); t != nil || ctx.Err() != nil {
 			continue
 		}
@@ -59,13 +69,21 @@ func (r *replicator) replicate(ctx context.Context, now time.Time) {
 		if err != nil || room.Delete != "" || room.Unknown {
 			continue
 		}
-		if err := r.replicateRoom(ctx, now, id, room); err != nil && ctx.Err() == nil {
+		var requested bool
+		r.disk.requested.update(id, func(set *bool) { requested, *set = *set, false })
+		recent := now.Sub(r.rooms.get(id).recorded) < recentFor || now.Sub(room.EndedAt).Abs() < recentFor
+		if recent || requested {
+			r.disk.scrub(now, id)
+		} else if budget > 0 && now.Sub(scrubbed[id].at) >= scrubEvery {
+			budget -= r.disk.scrub(now, id)
+		}
+		if err := r.replicateRoom(ctx, now, id, room, recent, requested); err != nil && ctx.Err() == nil {
 			r.cfg.Logger.Warn("cannot check the copies of a recording", "room", id, "error", err)
 		}
 	}
 }
 
-func (r *replicator) replicateRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room) error {
+func (r *replicator) replicateRoom(ctx context.Context, now time.Time, id rotunda.RoomID, room Room, recent, requested bool) error {
 	own, err := r.recorders.listSegments(id)
 	if err != nil {
 		return err
@@ -73,11 +91,10 @@ func (r *replicator) replicateRoom(ctx context.Context, now time.Time, id rotund
 	if err := r.register(ctx, id, room, own); err != nil {
 		return err
 	}
-	st, peers := r.rooms.get(id), r.cfg.Peers(id, room)
-	needless := len(speech(own)) == 0 || r.uploader.inBucket(id, room)
-	safe := needless || st.digest == r.contentDigest(id, own) && overlap(st.replicas, peers)
-	if !safe || now.Sub(st.surveyed) >= surveyEvery {
-		v, err := r.surveyor.survey(ctx, id, room, slowLimits)
+	st, peers, inBucket := r.rooms.get(id), r.cfg.Peers(id, room), r.uploader.inBucket(id, room)
+	needless, changed := len(speech(own)) == 0 || inBucket, st.digest != r.contentDigest(id, own)
+	if changed || st.behind || !needless && !overlap(st.replicas, peers) || (recent || requested) && !inBucket || now.Sub(st.surveyed) >= surveyEvery {
+		v, err := r.surveyor.survey(ctx, id, room, slowLimits.scrubbing(requested))
 		if err != nil {
 			return err
 		}
@@ -87,13 +104,10 @@ func (r *replicator) replicateRoom(ctx context.Context, now time.Time, id rotund
 			}
 		}
 		st = r.noteReplicas(now, id, v)
-		safe = needless || overlap(st.replicas, peers)
-		for node := range v.peers {
-			if !needless && room.Ended && slices.Contains(peers, node) && !slices.Contains(st.replicas, node) {
-				r.requestCopy(ctx, id, node)
-			}
-		}
+		behind := room.Ended && !inBucket && r.completeCopies(ctx, id, room, v, peers)
+		r.rooms.update(id, func(st *replication) { st.behind = behind })
 	}
+	safe := needless || overlap(st.replicas, peers)
 	if !safe {
 		if node := r.cfg.Replacement(id, room.withoutBucket()); node != "" {
 			r.requestCopy(ctx, id, node)
@@ -103,6 +117,28 @@ func (r *replicator) replicateRoom(ctx context.Context, now time.Time, id rotund
 	lacking := !safe && room.Ended && len(peers)+len(room.withoutBucket().Others) > 0
 	r.rooms.update(id, func(st *replication) { st.underReplicated = lacking })
 	return nil
+}
+
+// completeCopies makes each holder among the peers, and this node, fetch the audio that it lacks. It reports whether this node lacks any.
+func (r *replicator) completeCopies(ctx context.Context, id rotunda.RoomID, room Room, v *view, peers []rotunda.NodeID) (behind bool) {
+	lacks := func(node rotunda.NodeID) bool {
+		return slices.ContainsFunc(append(sortedKeys(v.peers), r.cfg.Node), func(source rotunda.NodeID) bool {
+			l, isPeer := v.peers[source]
+			if !isPeer {
+				l = v.own
+			}
+			return source != node && len(speech(l.Segments)) > 0 && !slices.Contains(v.of[source], node)
+		})
+	}
+	for _, node := range sortedKeys(v.peers) {
+		if slices.Contains(peers, node) && lacks(node) {
+			r.requestCopy(ctx, id, node)
+		}
+	}
+	if behind = !room.Unlisted && lacks(r.cfg.Node); behind {
+		r.queueCopy(id)
+	}
+	return behind
 }
 
 func overlap(a, b []rotunda.NodeID) bool {
@@ -120,31 +156,27 @@ func (r *replicator) register(ctx context.Context, id rotunda.RoomID, room Room,
 
 // noteReplicas records which peers have all of this node's audio, and its attachment.
 func (r *replicator) noteReplicas(now time.Time, id rotunda.RoomID, v *view) replication {
-	sum := Digest(speech(v.own.Segments))
-	var replicas []rotunda.NodeID
-	for node, l := range v.peers {
-		if l.State.Covers[r.cfg.Node] == sum && l.Attachment >= v.own.Attachment {
-			replicas = append(replicas, node)
-		}
-	}
 	return r.rooms.update(id, func(st *replication) {
-		st.surveyed, st.digest, st.replicas = now, Digest(sum, v.own.Attachment), replicas
+		st.surveyed, st.digest, st.replicas = now, v.own.contentDigest(), v.of[r.cfg.Node]
 	})
 }
 
-// contentDigest identifies the audio and the attachment that this node holds.
+// contentDigest identifies the audio, the attachment and the confirmations of a holder.
+func (l listing) contentDigest() string { return Digest(l.digest(), l.Attachment, l.State.Covers) }
+
+// contentDigest is listing.contentDigest for this node.
 func (r *replicator) contentDigest(id rotunda.RoomID, own []segmentInfo) string {
 	held, _ := r.disk.readState(id) // after an error, the digest differs and the survey reports it
-	return Digest(Digest(speech(own)), r.disk.heldAttachment(id, held))
+	return listing{Segments: own, State: held, Attachment: r.disk.heldAttachment(id, held)}.contentDigest()
 }
 
-// hasNames reports whether have contains all wanted segments, ignoring sizes.
-func hasNames(have, wanted []segmentInfo) bool {
-	found := map[segmentInfo]bool{}
-	for _, p := range have {
-		found[segmentInfo{Track: p.Track, Label: p.Label, Begun: p.Begun}] = true
+// recorded notes that this node has finished recording a room. It does not block.
+func (r *replicator) recorded(now time.Time, id rotunda.RoomID) {
+	r.rooms.update(id, func(st *replication) { st.recorded = now })
+	select {
+	case r.finished <- id:
+	default:
 	}
-	return !slices.ContainsFunc(wanted, func(p segmentInfo) bool { return !found[segmentInfo{Track: p.Track, Label: p.Label, Begun: p.Begun}] })
 }
 
 func (r *replicator) requestCopy(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID) {
@@ -173,6 +205,10 @@ func (r *replicator) serveCopies(ctx context.Context) {
 			return
 		case id := <-r.copying:
 			r.copy(ctx, id)
+		case id := <-r.finished:
+			if room, err := r.catalog.room(ctx, id); err == nil && room.Ended && !room.Unlisted && len(room.Others) > 0 && !r.cfg.usesBucket(room) {
+				r.queueCopy(id)
+			}
 		}
 	}
 }
@@ -196,33 +232,57 @@ func (r *replicator) copyRoom(ctx context.Context, id rotunda.RoomID) error {
 	if err != nil {
 		return err
 	}
-	for _, node := range sortedKeys(v.peers) {
-		l := v.peers[node]
-		theirs := speech(v.valid(l))
-		if sum := Digest(speech(l.Segments)); v.own.State.Covers[node] != sum {
-			if err := r.copyFrom(ctx, id, v, node, theirs); err != nil {
-				return fmt.Errorf("from %s: %w", node, err)
-			}
-			err := r.disk.editState(id, func(st *state) {
-				covers := map[rotunda.NodeID]string{}
-				maps.Copy(covers, l.State.Covers)
-				maps.Copy(covers, st.Covers)
-				covers[node] = sum
-				delete(covers, r.cfg.Node)
-				st.Covers = covers
-			})
-			if err != nil {
-				return err
-			}
-		}
-	}
 	if len(v.peers) == 0 {
 		return errNoSource
+	}
+	for _, node := range sortedKeys(v.peers) {
+		if slices.Contains(v.of[node], r.cfg.Node) {
+			continue
+		}
+		if err := r.copyFrom(ctx, id, v, node, speech(v.valid(v.peers[node]))); err != nil {
+			return fmt.Errorf("from %s: %w", node, err)
+		}
+		if err := r.confirm(ctx, id, room.withoutBucket(), v, node); err != nil {
+			return err
+		}
 	}
 	if err := r.surveyor.copyAttachment(ctx, id, v); err != nil {
 		return err
 	}
-	return r.cfg.Copied(ctx, id)
+	if err := r.cfg.Copied(ctx, id); err != nil || !room.Ended || r.cfg.usesBucket(room) {
+		return err
+	}
+	own, err := r.recorders.listSegments(id)
+	if err != nil {
+		return err
+	}
+	for _, node := range r.cfg.Peers(id, room) { // new segments on this node void the peers' confirmations
+		if _, holds := v.peers[node]; holds && (!slices.Equal(own, v.own.Segments) || !slices.Contains(v.of[r.cfg.Node], node)) {
+			r.requestCopy(ctx, id, node)
+		}
+	}
+	return nil
+}
+
+// confirm records that this node has a synced copy of a peer's segments in v, and therefore of the nodes that the peer has copied.
+func (r *replicator) confirm(ctx context.Context, id rotunda.RoomID, room Room, v *view, node rotunda.NodeID) error {
+	fresh, err := r.surveyor.review(ctx, id, room, v)
+	if err != nil {
+		return err
+	}
+	l := v.peers[node]
+	return r.disk.editState(id, func(st *state) {
+		covers := map[rotunda.NodeID]string{}
+		for other, sum := range l.State.Covers {
+			if fresh.peers[node].State.Covers[other] == sum { // otherwise the peer has found its copy damaged
+				covers[other] = sum
+			}
+		}
+		maps.Copy(covers, st.Covers)
+		covers[node] = l.digest()
+		delete(covers, r.cfg.Node)
+		st.Covers, st.Losses = covers, st.merge(v.known).Losses
+	})
 }
 
 // packetID identifies a packet of one speaker on all holders.
@@ -238,11 +298,15 @@ func (r *replicator) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, n
 	for _, p := range theirs {
 		speakers[p.SSRC] = append(speakers[p.SSRC], p)
 	}
-	for ssrc, segments := range speakers {
+	for _, ssrc := range sortedKeys(speakers) {
 		own, err := r.disk.scanSpeaker(id, ssrc)
 		if err != nil {
 			return err
 		}
+		own = slices.DeleteFunc(own, func(g segmentFile) bool { // an open segment may not be synced
+			_, open := r.disk.writing.Load(r.disk.path(id, g.segmentInfo))
+			return open
+		})
 		have := map[packetID]bool{}
 		for _, g := range own {
 			// If a local segment is unreadable, its packets count as missing and are copied from the peer.
@@ -252,9 +316,9 @@ func (r *replicator) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, n
 				have[packetID{g.Epoch, p.Seq, p.Origin}] = true
 			}
 		}
-		for _, from := range r.surveyor.peerSources(ctx, id, v, node, segments, slowLimits) {
+		for _, from := range r.surveyor.peerSources(ctx, id, v, node, speakers[ssrc], slowLimits) {
 			packets, err := from.Read()
-			if err != nil && !damaged(err) {
+			if err != nil {
 				return err
 			}
 			if slices.ContainsFunc(packets, func(p segment.Packet) bool { return !have[packetID{from.Epoch, p.Seq, p.Origin}] }) {

@@ -67,6 +67,7 @@ func (e *eraser) adopt(id rotunda.RoomID, room Room, known state) error {
 	if observed, ok := e.recorders.observedIn(id); ok && !room.Ended {
 		known.Withdrawn = observed
 	}
+	known.Losses = nil // they are copied with the audio
 	return e.withdraw(id, known, !room.Unknown)
 }
 
@@ -121,20 +122,24 @@ func (e *eraser) purge(id rotunda.RoomID, known, held state) error {
 			if t != nil {
 				t.drop(ssrc)
 			}
+			e.disk.forgetLosses(id, func(l loss) bool { return l.SSRC == ssrc })
 			if err := e.disk.removeCached(id, ""); err != nil {
 				return err
 			}
 		}
 	}
 	for _, ssrc := range sortedKeys(excluded) {
-		var paths []string
+		var entries, paths []string
 		for _, g := range excluded[ssrc] {
+			if g.entry.path != "" {
+				entries = append(entries, g.entry.path)
+			}
 			paths = append(append(paths, e.disk.path(id, g.segmentInfo)), g.receipts...)
 		}
 		if dir := e.disk.speakerDir(id, ssrc); len(excluded[ssrc]) == total[ssrc] {
 			paths = []string{filepath.Join(dir, keyName), dir} // delete the key first, which makes the segments unreadable
 		}
-		if err := e.disk.remove(paths...); err != nil {
+		if err := e.disk.remove(append(entries, paths...)...); err != nil {
 			return err
 		}
 		e.cfg.Logger.Info("deleted recorded audio", "room", id, "reason", Withdrawn, "ssrc", ssrc, "segments", len(excluded[ssrc]))
@@ -172,6 +177,8 @@ func (e *eraser) deleteRoom(id rotunda.RoomID, why Reason) error {
 	if err := e.pending.record(deletion{room: id}, e.disk.remove(append(slices.Compact(keys), e.disk.dir(id))...)); err != nil {
 		return err
 	}
+	e.disk.unsaved.update(id, func(u *unsavedLosses) { u.damaged = false })
+	e.disk.forgetLosses(id, func(loss) bool { return true })
 	e.cfg.Logger.Info("deleted recorded audio", "room", id, "reason", why, "segments", len(all))
 	return nil
 }

@@ -24,10 +24,13 @@ const receiptInfix = ".stored-"
 // segmentFile is one of this node's segments.
 type segmentFile struct {
 	segmentInfo
-	modified time.Time // zero if the segment was evicted and is only in the bucket
-	uploaded bool      // the whole segment is in the configured bucket
-	receipts []string  // paths of the upload receipts
+	modified     time.Time // zero if the segment was evicted and is only in the bucket
+	uploadedSize int64     // how much of it is in the configured bucket
+	receipts     []string  // paths of the upload receipts
+	entry        entry
 }
+
+func (g segmentFile) uploaded() bool { return g.uploadedSize > 0 && g.uploadedSize >= g.Size }
 
 func (g segmentFile) onDisk() bool { return !g.modified.IsZero() }
 
@@ -54,7 +57,7 @@ func (d *disk) scan(id rotunda.RoomID) (all []segmentFile, err error) {
 		}
 		all = append(all, some...)
 	}
-	return all, nil
+	return d.withEntries(id, all), nil
 }
 
 func (d *disk) scanSpeaker(id rotunda.RoomID, ssrc rotunda.SSRC) (all []segmentFile, err error) {
@@ -87,7 +90,9 @@ func (d *disk) scanSpeaker(id rotunda.RoomID, ssrc rotunda.SSRC) (all []segmentF
 		if !g.onDisk() {
 			g.Size = max(g.Size, size)
 		}
-		g.uploaded = g.uploaded || size == g.Size && bucket == d.cfg.bucketID()
+		if bucket == d.cfg.bucketID() {
+			g.uploadedSize = max(g.uploadedSize, size)
+		}
 		g.receipts = append(g.receipts, filepath.Join(dir, e.Name()))
 	}
 	return all, nil
@@ -109,13 +114,27 @@ func speech(all []segmentInfo) []segmentInfo {
 	return slices.DeleteFunc(slices.Clone(all), func(p segmentInfo) bool { return p.SSRC == premixSSRC })
 }
 
-// sealed reads an encrypted segment and its key from the disk.
-func (d *disk) sealed(id rotunda.RoomID, p segmentInfo) (key [segment.KeySize]byte, sealed []byte, err error) {
-	if key, err = readKey(d.speakerDir(id, p.SSRC)); err != nil {
+// readSegment reads an encrypted segment and its key from the disk. A missing key is zero, so that the segment counts as damaged.
+func (d *disk) readSegment(id rotunda.RoomID, p segmentInfo) (key [segment.KeySize]byte, sealed []byte, err error) {
+	if key, err = readKey(d.speakerDir(id, p.SSRC)); ignoreError(fs.ErrNotExist, err) != nil {
 		return key, nil, err
 	}
 	sealed, err = os.ReadFile(d.path(id, p))
 	return key, sealed, err
+}
+
+// sealed is like readSegment, but verifies a segment that looks damaged.
+func (d *disk) sealed(id rotunda.RoomID, p segmentInfo) (key [segment.KeySize]byte, sealed []byte, err error) {
+	if key, sealed, err = d.readSegment(id, p); err != nil || p.SSRC == premixSSRC {
+		return key, sealed, err
+	}
+	if _, intact := segment.Salvage(key, sealed); intact && int64(len(sealed)) >= p.Size {
+		return key, sealed, nil
+	}
+	if _, err := d.verify(id, func(q segmentInfo) bool { return q.unsized() == p.unsized() }); err != nil {
+		return key, nil, err
+	}
+	return d.readSegment(id, p) // it is gone if the bucket has a better copy
 }
 
 // Digest returns a short hash of the values. The hash of a map does not depend on its iteration order.
@@ -130,6 +149,11 @@ type segmentInfo struct {
 	Begun int64         `json:"begun"` // Origin of its first packet, or slightly earlier
 	Size  int64         `json:"size"`
 	Label segment.Label `json:"label,omitempty"`
+}
+
+func (p segmentInfo) unsized() segmentInfo {
+	p.Size = 0
+	return p
 }
 
 // String returns the form of p that digest hashes. Nodes store and exchange those digests, so it must not change.

@@ -158,7 +158,7 @@ func (s *Store) uploadedSegments(now time.Time) (all []evictable) {
 		segments, _ := s.disk.scan(id) // segments that cannot be listed are not evicted
 		for _, g := range segments {
 			age := now.Sub(g.modified)
-			if g.onDisk() && (g.uploaded || g.SSRC == premixSSRC) && (t == nil || g.uploaded && age > 2*time.Minute || age > premixKeep) {
+			if g.onDisk() && (g.uploaded() || g.SSRC == premixSSRC) && (t == nil || g.uploaded() && age > 2*time.Minute || age > premixKeep) {
 				all = append(all, evictable{[]string{s.disk.path(id, g.segmentInfo)}, g.Size, g.modified})
 			}
 		}

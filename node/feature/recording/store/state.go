@@ -69,10 +69,16 @@ type state struct {
 	Attachment int64 `json:"attachment,omitempty"`
 	// Overflow is set if a holder has uploaded segments that were never on its disk, and are therefore not in its listing.
 	Overflow bool `json:"overflow,omitempty"`
+	// Losses lists where this holder, or one that it has copied, may lack audio. Like segments, they follow the times in Withdrawn.
+	Losses []loss `json:"losses,omitempty"`
 }
 
-// merge returns st with the withdrawals, the committed attachment and the overflow of other added.
+// merge returns st with the withdrawals, the committed attachment, the overflow and the losses of other added.
 func (st state) merge(other state) state {
+	current := func(of, by state) []loss {
+		return slices.DeleteFunc(slices.Clone(of.Losses), func(l loss) bool { return of.Withdrawn[l.SSRC] < by.Withdrawn[l.SSRC] })
+	}
+	st.Losses = joinLosses(current(st, other), current(other, st))
 	st.Withdrawn, st.Renewed, st.Cutoffs = st.Withdrawn.latest(other.Withdrawn), st.Renewed.latest(other.Renewed), st.Cutoffs.latest(other.Cutoffs)
 	st.Attachment = max(st.Attachment, other.Attachment)
 	st.Overflow = st.Overflow || other.Overflow
@@ -136,14 +142,25 @@ func (st state) correct(r Room) (_ Room, outdated []rotunda.SSRC) {
 	return r, outdated
 }
 
-func (d *disk) readState(id rotunda.RoomID) (st state, err error) {
+// readState returns a room's state, including what is not saved yet.
+func (d *disk) readState(id rotunda.RoomID) (state, error) {
+	unsaved := d.unsaved.get(id) // first, because a write moves it into the file
+	st, err := d.readStateFile(id)
+	if st.Losses = joinLosses(st.Losses, unsaved.losses); unsaved.damaged {
+		st.Covers = nil
+	}
+	return st, err
+}
+
+func (d *disk) readStateFile(id rotunda.RoomID) (st state, err error) {
+	expected := d.expected.get(id)
 	b, err := os.ReadFile(filepath.Join(d.dir(id), stateName))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		st.Legacy = d.legacy[id]
+		st.Legacy = expected
 	case err != nil:
 		return st, err
-	case json.Unmarshal(b, &st) != nil:
+	case !sumMatches(b) || json.Unmarshal(b, &st) != nil:
 		st = state{Legacy: true} // the file is corrupt, so withdrawals are applied by the segments' start times
 	default:
 		return st, nil
@@ -165,13 +182,18 @@ func (st state) encode() []byte {
 	return b
 }
 
-// writeState stores the room's state if it differs from the file. The caller holds d.changing.
+// writeState stores the room's state if it differs from the file. The caller has held d.changing since it read the state.
 func (d *disk) writeState(id rotunda.RoomID, st state) error {
 	path, b := filepath.Join(d.dir(id), stateName), st.encode()
-	if old, err := os.ReadFile(path); err == nil && slices.Equal(old, b) {
-		return nil
+	if old, err := os.ReadFile(path); err != nil || !slices.Equal(old, b) && !slices.Equal(old, withSum(b)) {
+		if err := d.files.Replace(path, withSum(b)); err != nil {
+			return err
+		}
 	}
-	return d.files.Replace(path, b)
+	d.expected.update(id, func(set *bool) { *set = true })
+	d.unsaved.update(id, func(u *unsavedLosses) { u.damaged = false })
+	d.forgetLosses(id, func(l loss) bool { return slices.Equal(joinLosses(st.Losses, []loss{l}), st.Losses) })
+	return nil
 }
 
 // editState changes the room's state with edit.

@@ -12,6 +12,7 @@
 //   - A generation is the audio of a speaker between two withdrawals, identified by the time of the earlier one.
 //   - A label marks a segment of an interpretation channel, and names the speakers whose withdrawal also deletes it.
 //   - A premix is a part of the program that was mixed while the room was live, to speed up building the file.
+//   - A loss is a period in which one holder may lack audio. It is a gap if no holder has that audio.
 //   - The log is the mesh's control log. Restoring it from a backup can lose recent withdrawals.
 //
 // The invariant: segments are deleted only because of a recorded erasure, withdrawal or expiry, never because a room is
@@ -104,6 +105,7 @@ type Room struct {
 	Unlisted  bool             // the log does not list this node as a holder
 	Recorders []rotunda.NodeID // home and standby while recording is on
 	Ended     bool
+	EndedAt   time.Time
 
 	Residency rotunda.Fence // the regions in which the recording may be stored
 	Premix    bool          // the room is live and this node, its home, premixes it
@@ -160,7 +162,7 @@ func New(config Config) (*Store, error) {
 	s.uploader = &uploader{cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, eraser: s.eraser, enforced: map[rotunda.RoomID]string{}}
 	s.replicator = &replicator{
 		cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, surveyor: s.surveyor, comparer: s.comparer, uploader: s.uploader,
-		copying: make(chan rotunda.RoomID, 64),
+		copying: make(chan rotunda.RoomID, 64), finished: make(chan rotunda.RoomID, 64),
 	}
 	s.attachments = &attachments{cfg: cfg, disk: d, catalog: s.catalog, surveyor: s.surveyor, eraser: s.eraser, uploader: s.uploader}
 	s.premixer = &premixer{cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, eraser: s.eraser, surveyor: s.surveyor}
@@ -185,6 +187,8 @@ func (s *Store) Run(ctx context.Context) error {
 	jobs.Go(func() { repeat(ctx, compareEvery, replicateEvery, func() { s.replicator.replicate(ctx, time.Now()) }) })
 	jobs.Go(func() { repeat(ctx, writeEvery, writeEvery, func() { s.freeSpace(time.Now()) }) })
 	jobs.Go(func() { s.announceFull(ctx) })
+	jobs.Go(func() { s.watchStalls(ctx) })
+	jobs.Go(func() { repeat(ctx, writeEvery, writeEvery, s.disk.saveLosses) })
 	if s.cfg.Bucket != nil {
 		jobs.Go(func() { s.uploader.run(ctx) })
 		jobs.Go(func() { s.uploader.monitor(ctx) })
@@ -194,16 +198,32 @@ func (s *Store) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
+			s.recorders.interrupt(time.Now(), time.Now())
 			s.recorders.write(time.Now(), true)
+			s.disk.saveLosses()
 			return nil
 		case <-s.recorders.stopping:
 		case <-tick.C:
 		}
 		now := time.Now()
-		s.recorders.write(now, false)
+		for _, id := range s.recorders.write(now, false) {
+			s.replicator.recorded(now, id)
+		}
 		s.recorders.reportFailures(now)
 		s.cfg.Used(s.disk.used.Load() + s.disk.cached.Load())
 	}
+}
+
+// watchStalls notes the times in which the process did not run, until ctx ends.
+func (s *Store) watchStalls(ctx context.Context) {
+	last := time.Now()
+	repeat(ctx, writeEvery, writeEvery, func() {
+		now := time.Now()
+		if now.Sub(last) >= gapMin {
+			s.recorders.interrupt(last, now)
+		}
+		last = now
+	})
 }
 
 // repeat calls f after the first delay and then with the given pause between calls, until ctx ends.

@@ -26,17 +26,16 @@ type surveyor struct {
 
 // view describes what this node, the reachable holders and the bucket store for a room.
 type view struct {
-	own     listing
-	peers   map[rotunda.NodeID]listing
-	bucket  bucketListing
-	known   state            // the withdrawals of the log and of all reachable holders
-	missing []rotunda.NodeID // unreachable holders whose audio has no complete reachable copy
-	lost    []rotunda.NodeID // like missing, for holders that were removed from the mesh; waiting for them cannot help
-	open    bool             // the room has ended, but a holder is still recording
+	own    listing
+	peers  map[rotunda.NodeID]listing
+	bucket bucketListing
+	known  state // the withdrawals of the log and of all reachable holders, and their losses
+	open   bool  // the room has ended, but a holder is still recording
+	copies
 
-	copies  map[rotunda.NodeID][]rotunda.NodeID // maps each reachable holder to the holders with a confirmed copy of its segments
-	failing sync.Map                            // the holders from which a listed segment could not be fetched
-	corrupt sync.Map                            // the holders that have returned a damaged segment
+	failing sync.Map // the holders from which a listed segment could not be fetched
+	corrupt sync.Map // the holders that have returned a damaged segment
+	damage  []loss   // where those segments break off
 }
 
 // survey lists the room's segments on this node and on the holders in room.Others. It also applies the withdrawals that
@@ -52,20 +51,24 @@ func (sv *surveyor) survey(ctx context.Context, id rotunda.RoomID, room Room, li
 			if node == bucketHolder {
 				v.bucket, errs[i] = sv.listBucket(listCtx, id)
 			} else {
-				listings[i], errs[i] = sv.listPeer(listCtx, node, id)
+				listings[i], errs[i] = sv.listPeer(listCtx, node, id, limits.scrub)
 			}
 		})
 	}
 	requests.Wait()
-	states := slices.Clone(v.bucket.states)
-	for i, node := range room.Others {
-		if errs[i] == nil && node != bucketHolder {
-			v.peers[node] = listings[i]
-			states = append(states, listings[i].State)
-		}
-	}
-	for _, st := range states {
+	h := holdings{bucket: v.bucket}
+	for _, st := range v.bucket.states {
 		v.known = v.known.merge(st)
+	}
+	for i, node := range room.Others {
+		switch {
+		case errs[i] != nil:
+			if h.unreachable = append(h.unreachable, node); sv.cfg.Removed != nil && node != bucketHolder && sv.cfg.Removed(node) {
+				h.removed = append(h.removed, node)
+			}
+		case node != bucketHolder:
+			v.peers[node], v.known = listings[i], v.known.merge(listings[i].State)
+		}
 	}
 	if room.Delete == "" {
 		if err := sv.eraser.adopt(id, room, v.known); err != nil {
@@ -76,39 +79,29 @@ func (sv *surveyor) survey(ctx context.Context, id rotunda.RoomID, room Room, li
 	if v.own, err = sv.listing(id); err != nil {
 		return nil, err
 	}
-	v.known, states = v.known.merge(v.own.State), append(states, v.own.State)
-	for i, node := range room.Others {
-		covered := slices.ContainsFunc(states, func(st state) bool { return st.Covers[node] != "" })
-		switch {
-		case errs[i] == nil || covered || node == bucketHolder:
-		case sv.cfg.Removed != nil && sv.cfg.Removed(node):
-			v.lost = append(v.lost, node)
-		default:
-			v.missing = append(v.missing, node)
-		}
-	}
-	// If the bucket is unreachable, it counts as missing only if a holder is missing too, if no holder has a
-	// segment, or if segments have overflowed. Otherwise the holders' listings already cover all audio, including the segments that they have evicted
-	// to the bucket.
-	overflowed := slices.ContainsFunc(states, func(st state) bool { return st.Overflow })
-	if i := slices.Index(room.Others, bucketHolder); i >= 0 && errs[i] != nil && (len(v.missing)+len(v.lost) > 0 || v.empty() || overflowed) {
-		v.missing = append(v.missing, bucketHolder)
-	}
+	v.known = v.known.merge(v.own.State)
+	h.known, h.reachable = v.known, maps.Clone(v.peers)
+	h.reachable[sv.cfg.Node] = v.own
+	v.copies = assess(h)
 	return v, nil
 }
 
-// findCopies fills v.copies. It is slow for long recordings, so survey does not call it.
-func (v *view) findCopies(self rotunda.NodeID) {
-	all := maps.Clone(v.peers)
-	all[self], v.copies = v.own, map[rotunda.NodeID][]rotunda.NodeID{}
-	for node, l := range all {
-		sum := Digest(speech(l.Segments))
-		for other, theirs := range all {
-			if theirs.State.Covers[node] == sum {
-				v.copies[node] = append(v.copies[node], other)
-			}
-		}
+// review updates a view after its segments were read. A holder that has served a damaged segment has noticed the damage, so it may
+// list new losses and have retracted its confirmations. review returns the new view, or v if no segment was damaged.
+func (sv *surveyor) review(ctx context.Context, id rotunda.RoomID, room Room, v *view) (*view, error) {
+	if len(v.damage) == 0 {
+		return v, nil
 	}
+	fresh, err := sv.survey(ctx, id, room, slowLimits)
+	if err != nil {
+		return nil, err
+	}
+	listed := v.known.merge(fresh.known).Losses
+	v.known.Losses = joinLosses(listed, slices.DeleteFunc(v.damage, func(d loss) bool { // the bucket and earlier versions list none
+		return slices.ContainsFunc(listed, func(l loss) bool { return l.SSRC == d.SSRC && l.Kind == lost && l.contains(d.From) })
+	}))
+	v.missing, v.damage = slices.Compact(slices.Sorted(slices.Values(append(v.missing, fresh.missing...)))), nil
+	return fresh, nil
 }
 
 // empty reports whether no reachable node has a segment.
@@ -138,7 +131,7 @@ func (v *view) unread() bool {
 		return !failed && !corrupt
 	}
 	for node := range v.failing.Range {
-		if !slices.ContainsFunc(v.copies[node.(rotunda.NodeID)], readable) {
+		if !slices.ContainsFunc(v.of[node.(rotunda.NodeID)], readable) {
 			return true
 		}
 	}
@@ -164,7 +157,7 @@ func (v *view) valid(l listing) []segmentInfo {
 	return slices.DeleteFunc(slices.Clone(l.Segments), func(p segmentInfo) bool { return v.known.excludes(p, l.State) })
 }
 
-// source returns a segment of a holder that is fetched when it is read.
+// source returns a segment of a holder that is fetched when it is read. A damaged segment yields its readable packets.
 func (v *view) source(holder rotunda.NodeID, p segmentInfo, load func() (key [segment.KeySize]byte, sealed []byte, err error)) segment.Source {
 	return segment.Source{Track: p.Track, Label: p.Label, Begun: p.Begun, Read: func() ([]segment.Packet, error) {
 		key, sealed, err := load()
@@ -174,11 +167,12 @@ func (v *view) source(holder rotunda.NodeID, p segmentInfo, load func() (key [se
 			}
 			return nil, err
 		}
-		_, packets, err := segment.Read(key, sealed)
-		if err != nil {
+		packets, intact := segment.Salvage(key, sealed)
+		if (!intact || int64(len(sealed)) < p.Size) && p.SSRC != premixSSRC {
 			v.corrupt.Store(holder, true)
+			v.damage = append(v.damage, p.interruptedAfter(packets))
 		}
-		return packets, err
+		return packets, nil
 	}}
 }
 
@@ -215,24 +209,20 @@ func (sv *surveyor) peerSources(ctx context.Context, id rotunda.RoomID, v *view,
 // allSources returns the valid segments of all reachable holders. It reads a segment from the bucket only if the node
 // that uploaded it does not list it.
 func (sv *surveyor) allSources(ctx context.Context, id rotunda.RoomID, v *view, limits fetchLimits) []segment.Source {
-	type heldBy struct {
-		node rotunda.NodeID
-		segmentInfo
-	}
-	all, listed := sv.ownSources(ctx, id, v), map[heldBy]bool{}
+	all, listed := sv.ownSources(ctx, id, v), map[heldSegment]bool{}
 	for _, p := range v.own.Segments {
-		listed[heldBy{sv.cfg.Node, p}] = true
+		listed[heldSegment{sv.cfg.Node, p}] = true
 	}
 	for node, l := range v.peers {
 		for _, p := range l.Segments {
-			listed[heldBy{node, p}] = true
+			listed[heldSegment{node, p}] = true
 		}
 	}
 	for _, node := range sortedKeys(v.peers) {
 		all = append(all, sv.peerSources(ctx, id, v, node, v.valid(v.peers[node]), limits)...)
 	}
 	for _, o := range v.bucket.objects {
-		if !listed[heldBy{o.node, o.segmentInfo}] && !o.excludedBy(v.known) {
+		if !listed[heldSegment{o.node, o.segmentInfo}] && !o.excludedBy(v.known) {
 			all = append(all, v.source(bucketHolder, o.segmentInfo, func() ([segment.KeySize]byte, []byte, error) { return sv.download(ctx, o) }))
 		}
 	}
@@ -253,9 +243,6 @@ func (sv *surveyor) sources(ctx context.Context, id rotunda.RoomID, others []rot
 	}
 	return sv.allSources(ctx, id, v, limits), len(v.missing) == 0, nil
 }
-
-// damaged reports whether a read failed because of the segment's content, so that a retry cannot help.
-func damaged(err error) bool { return errors.Is(err, segment.ErrForeign) }
 
 // load is like disk.sealed, but downloads a segment that was evicted.
 func (sv *surveyor) load(ctx context.Context, id rotunda.RoomID, p segmentInfo) (key [segment.KeySize]byte, sealed []byte, err error) {

@@ -134,7 +134,7 @@ func (s *Store) Track(ctx context.Context, id rotunda.RoomID, ssrc rotunda.SSRC,
 	if len(t) == 0 {
 		return CachedFile{}, ErrNone
 	}
-	variant := "track_" + Digest(trackVersion, ssrc, t, tags)
+	variant := trackVariant + Digest(trackVersion, ssrc, t, tags)
 	opened, err := b.open(ctx, id, variant, func(ctx context.Context, room Room) (string, error) {
 		return b.buildTrack(ctx, id, room, variant, ssrc, t, tags)
 	})
@@ -162,6 +162,9 @@ func (b *builder) buildTrack(ctx context.Context, id rotunda.RoomID, room Room, 
 		unread, err := t.writeTrack(tags.NewOggTagger(w), room.withoutDropped(sources), room.Cuts, b.stopped)
 		if unread > 0 {
 			b.cfg.Logger.Warn("cannot read some segments of a recording", "room", id, "segments", unread)
+		}
+		if err == nil {
+			_, err = b.surveyor.review(ctx, id, room, v)
 		}
 		return err
 	}, func(hash string) (string, error) { return b.place(ctx, id, room, variant, hash, v) })

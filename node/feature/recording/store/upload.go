@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -225,7 +226,7 @@ func (u *uploader) stateChanged(id rotunda.RoomID) bool {
 }
 
 func (g segmentFile) needsUpload() bool {
-	return g.SSRC != premixSSRC && g.Size > 0 && g.onDisk() && !g.uploaded
+	return g.SSRC != premixSSRC && g.Size > 0 && g.onDisk() && !g.uploaded()
 }
 
 func backlog(segments []segmentFile) (bytes int64) {
@@ -292,7 +293,10 @@ func (u *uploader) uploadSegment(ctx context.Context, o object) error {
 		return err
 	}
 	receipt := u.disk.path(o.room, o.segmentInfo) + receiptInfix + strconv.Itoa(len(sealed)) + "-" + u.cfg.bucketID()
-	return ignoreError(fs.ErrNotExist, os.WriteFile(receipt, nil, 0o600))
+	if err := os.WriteFile(receipt, nil, 0o600); err != nil {
+		return ignoreError(fs.ErrNotExist, err)
+	}
+	return u.disk.files.SyncDir(filepath.Dir(receipt)) // the receipt allows the segment's eviction
 }
 
 // bucketState returns the state file to upload, and whether all of this node's segments are uploaded. Only then does
