@@ -92,8 +92,8 @@ func (n *loggedNode) record(consenting rotunda.UserID) rotunda.RoomID {
 	}
 	n.do(id, "ada", room.Record{})
 	s := n.do(id, consenting, room.GiveConsent{})
-	live := liveRecorder{n.store, time.Now}
-	sink := live.Record(time.Now(), s)
+	live := liveRecorder{store: n.store, now: time.Now}
+	sink := live.Record(func(now time.Time) time.Time { return now }, s)
 	live.Observe(s)
 	var speakers sync.WaitGroup
 	for u, hertz := range pitches {

@@ -51,8 +51,17 @@ type announcer struct {
 type readyWork struct {
 	started  time.Time
 	attempts map[rotunda.RoomID]readyAttempt
-	busy     map[rotunda.UserID]bool   // the hosts that have an attempt in progress
-	prepared map[rotunda.RoomID]uint64 // for each published replay, the sequence number at which it last needed no work
+	busy     map[rotunda.UserID]bool      // the hosts that have an attempt in progress
+	prepared map[rotunda.RoomID]uint64    // for each published replay, the sequence number at which it last needed no work
+	ended    map[rotunda.RoomID]time.Time // when each pending room ended, on the monotonic clock
+}
+
+// age returns how long ago a pending room ended. Unlike the difference to EndedAt, it grows even if a clock was ahead or is set back.
+func (w readyWork) age(now time.Time, s room.Summary) time.Duration {
+	if _, seen := w.ended[s.ID]; !seen {
+		w.ended[s.ID] = time.Now().Add(-max(0, now.Sub(*s.EndedAt)))
+	}
+	return time.Since(w.ended[s.ID])
 }
 
 // readyResult is a finished attempt.
@@ -64,7 +73,9 @@ type readyResult struct {
 // run builds the recordings of ended rooms and appends their recording_ready events, until ctx ends. The
 // work is derived from the room directory, so another node continues it if this one dies.
 func (a announcer) run(ctx context.Context) error {
-	w := readyWork{time.Now(), map[rotunda.RoomID]readyAttempt{}, map[rotunda.UserID]bool{}, map[rotunda.RoomID]uint64{}}
+	w := readyWork{
+		time.Now(), map[rotunda.RoomID]readyAttempt{}, map[rotunda.UserID]bool{}, map[rotunda.RoomID]uint64{}, map[rotunda.RoomID]time.Time{},
+	}
 	results := make(chan readyResult, readyHostsMax)
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -74,7 +85,8 @@ func (a announcer) run(ctx context.Context) error {
 		for _, s := range a.due(w) {
 			if host := cmp.Or(s.Publisher, s.Host); !w.busy[host] && len(w.busy) < readyHostsMax {
 				w.busy[host] = true
-				running.Go(func() { results <- readyResult{s, a.prepare(ctx, s)} })
+				age := w.age(a.host.Mesh.Now(), s)
+				running.Go(func() { results <- readyResult{s, a.prepare(ctx, s, age)} })
 			}
 		}
 		select {
@@ -92,8 +104,7 @@ func (a announcer) run(ctx context.Context) error {
 
 // finish records the outcome of an attempt.
 func (a announcer) finish(w readyWork, s room.Summary, err error) {
-	now := a.host.Mesh.Now()
-	attempt := readyAttempt{retry: now.Add(max(readyScanEvery, now.Sub(*s.EndedAt)/4)), seq: s.Seq}
+	attempt := readyAttempt{retry: time.Now().Add(max(readyScanEvery, w.age(a.host.Mesh.Now(), s)/4)), seq: s.Seq}
 	switch {
 	case errors.Is(err, store.ErrNone):
 		attempt.emptyAt = s.Seq
@@ -126,15 +137,16 @@ func (a announcer) due(w readyWork) (due []room.Summary) {
 		if e.RecordingReady && w.attempts[e.ID].seq < e.Seq {
 			delete(w.attempts, e.ID) // it may have changed again
 		}
-		if last := w.attempts[e.ID]; now.Before(last.retry) || last.emptyAt == e.Seq || w.busy[cmp.Or(e.Publisher, e.Host)] {
+		if last := w.attempts[e.ID]; time.Now().Before(last.retry) || last.emptyAt == e.Seq || w.busy[cmp.Or(e.Publisher, e.Host)] {
 			continue
 		}
 		residency, known := a.host.Control.Fence(e.ID)
-		if known && shouldAnnounce(a.host.Config.ID, e.Summary, a.builders(residency), now) {
+		if known && shouldAnnounce(a.host.Config.ID, e.Summary, a.builders(residency), e.EndedAt.Add(w.age(now, e.Summary))) {
 			due = append(due, e.Summary)
 		}
 	}
 	maps.DeleteFunc(w.attempts, func(id rotunda.RoomID, _ readyAttempt) bool { return !pending[id] })
+	maps.DeleteFunc(w.ended, func(id rotunda.RoomID, _ time.Time) bool { return !pending[id] })
 	maps.DeleteFunc(w.prepared, func(id rotunda.RoomID, _ uint64) bool { return !listed[id] })
 	slices.SortFunc(due, func(a, b room.Summary) int { return b.EndedAt.Compare(*a.EndedAt) })
 	return due
@@ -168,8 +180,8 @@ func shouldAnnounce(self rotunda.NodeID, s room.Summary, members []rotunda.Membe
 
 // prepare builds a room's recording, stores its outline and appends the event. Soon after the end of the room, it fails if the
 // file is incomplete.
-func (a announcer) prepare(ctx context.Context, s room.Summary) error {
-	allowIncomplete := a.host.Mesh.Now().Sub(*s.EndedAt) >= readyIncompleteAfter && !s.RecordingReady
+func (a announcer) prepare(ctx context.Context, s room.Summary, age time.Duration) error {
+	allowIncomplete := age >= readyIncompleteAfter && !s.RecordingReady
 	state, err := a.host.Control.Sync(ctx, s.ID) // the directory can be ahead of the state that the store reads
 	if err != nil {
 		return err

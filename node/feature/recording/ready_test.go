@@ -3,6 +3,7 @@ package recording
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rotunda"
@@ -32,4 +33,15 @@ func TestShouldAnnounce(t *testing.T) {
 	if others, later := announcers(0, "a", "b"), announcers(time.Hour); len(others) != 1 || len(later) != readyNodesMax {
 		t.Errorf("got %v without both holders and %v after an hour, want 1 and %d nodes", others, later, readyNodesMax)
 	}
+}
+
+func TestAgeGrowsAfterAnEndInTheFuture(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, s := readyWork{ended: map[rotunda.RoomID]time.Time{}}, room.Summary{EndedAt: new(time.Now().Add(2 * time.Hour))}
+		first := w.age(time.Now(), s)
+		time.Sleep(time.Minute) // simulated time
+		if later := w.age(time.Now(), s); first != 0 || later != time.Minute {
+			t.Errorf("the ages are %v and %v, want 0 and a minute", first, later)
+		}
+	})
 }

@@ -162,7 +162,7 @@ func (a *routes) sendFile(w http.ResponseWriter, r *http.Request, f RecordedFile
 
 // sendContent responds with content from the file f, or with a range of it.
 func (a *routes) sendContent(w http.ResponseWriter, r *http.Request, f RecordedFile, content io.ReadSeeker, format AudioFormat, disposition, name string) {
-	_ = http.NewResponseController(w).SetWriteDeadline(a.cfg.Now().Add(downloadTimeout)) // if unsupported, the server's timeouts apply
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(downloadTimeout)) // if unsupported, the server's timeouts apply
 	h := w.Header()
 	h.Set("Content-Type", contentTypes[format])
 	h.Set("Content-Disposition", contentDisposition(disposition, name))

@@ -190,3 +190,9 @@ func (d *disk) speakerDir(id rotunda.RoomID, ssrc rotunda.SSRC) string {
 func (d *disk) path(id rotunda.RoomID, p segmentInfo) string {
 	return filepath.Join(d.speakerDir(id, p.SSRC), p.name())
 }
+
+// isOpen reports whether a recorder is writing a segment.
+func (d *disk) isOpen(id rotunda.RoomID, p segmentInfo) bool {
+	_, open := d.writing.Load(d.path(id, p))
+	return open
+}

@@ -94,7 +94,8 @@ func TestGapsOfALoss(t *testing.T) {
 			for n := r.first; n < r.end; n++ {
 				packets = append(packets, segment.Packet{Seq: rotunda.Seq(n + 1), Origin: frames(n, n).From})
 			}
-			sources = append(sources, segment.Source{Track: segment.Track{SSRC: 1, Epoch: r.epoch}, Read: func() ([]segment.Packet, error) { return packets, nil }})
+			read := func() ([]segment.Packet, error) { return packets, nil }
+			sources = append(sources, segment.Source{Track: segment.Track{SSRC: 1, Epoch: r.epoch}, Read: read})
 		}
 		r := Room{Speakers: map[rotunda.SSRC]bool{1: true}, EndedAt: time.UnixMicro(frames(0, 1000).Until)}
 		losses := []loss{{1, "", c.kind, frames(100, 300)}, {1, "es", lost, frames(0, 900)}, {2, "", lost, frames(0, 900)}}

@@ -182,7 +182,7 @@ func (d *disk) suspect(id rotunda.RoomID, g segmentFile, deep func(segmentInfo) 
 	if g.SSRC == premixSSRC || !differs && !reads {
 		return false
 	}
-	if _, writing := d.writing.Load(d.path(id, g.segmentInfo)); writing {
+	if d.isOpen(id, g.segmentInfo) {
 		return false
 	}
 	if differs || !g.entry.closed() {
@@ -283,7 +283,7 @@ func withSum(object []byte) []byte {
 func sumMatches(b []byte) bool {
 	rest, found := bytes.CutPrefix(b, []byte(sumField))
 	if !found {
-		return !bytes.Contains(b, []byte(`"sum"`))
+		return true
 	}
 	sum, rest, _ := bytes.Cut(rest, []byte(`"`))
 	return string(sum) == Digest("{"+strings.TrimPrefix(string(rest), ","))

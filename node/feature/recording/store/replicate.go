@@ -303,10 +303,7 @@ func (r *replicator) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, n
 		if err != nil {
 			return err
 		}
-		own = slices.DeleteFunc(own, func(g segmentFile) bool { // an open segment may not be synced
-			_, open := r.disk.writing.Load(r.disk.path(id, g.segmentInfo))
-			return open
-		})
+		own = slices.DeleteFunc(own, func(g segmentFile) bool { return r.disk.isOpen(id, g.segmentInfo) }) // it may not be synced
 		have := map[packetID]bool{}
 		for _, g := range own {
 			// If a local segment is unreadable, its packets count as missing and are copied from the peer.

@@ -157,8 +157,9 @@ func (s *Store) uploadedSegments(now time.Time) (all []evictable) {
 		t, _ := s.recorders.get(id)
 		segments, _ := s.disk.scan(id) // segments that cannot be listed are not evicted
 		for _, g := range segments {
-			age := now.Sub(g.modified)
-			if g.onDisk() && (g.uploaded() || g.SSRC == premixSSRC) && (t == nil || g.uploaded() && age > 2*time.Minute || age > premixKeep) {
+			age := now.Sub(g.modified) // it is wrong after a step of the clock
+			if g.onDisk() && !s.disk.isOpen(id, g.segmentInfo) && (g.uploaded() || g.SSRC == premixSSRC) &&
+				(t == nil || g.uploaded() && age > 2*time.Minute || age > premixKeep) {
 				all = append(all, evictable{[]string{s.disk.path(id, g.segmentInfo)}, g.Size, g.modified})
 			}
 		}
