@@ -321,7 +321,7 @@ func (s *Service) update(ctx context.Context, e edit) (*State, error) {
 		if find(current.Nodes, withKey(own.Leaf.RawSubjectPublicKeyInfo)) == nil {
 			return nil, refusef("the mesh's settings do not list the key in this node's tls.key")
 		}
-		next, err := current.next(s.id, time.Now(), e)
+		next, err := current.next(s.id, s.cfg.Mesh.Now(), e)
 		if err != nil || !next.newerThan(logged) {
 			return next, err
 		}
@@ -417,7 +417,7 @@ func (s *Service) Settled() bool { return s.age() > settleTime }
 
 // age returns the age of the node's version. Its time is in the future if a clock has ever been ahead.
 func (s *Service) age() time.Duration {
-	return max(time.Since(s.applied().Time), time.Since(*s.received.Load()))
+	return max(s.cfg.Mesh.Now().Sub(s.applied().Time), time.Since(*s.received.Load()))
 }
 
 // Drained completes this node's removal after its drain. The command cannot do so if it runs on this node.
