@@ -175,7 +175,7 @@ export interface View {
   audience?: Heads[]; // for the host, once the room is over; older nodes have none
   recording?: {
     on: boolean; since: string; agreed: string[]; cut?: boolean; access?: "public" | "private"; owner?: string; ownerName?: string;
-    title?: string; description?: string; cuts?: Array<{ from: string; until: string }>;
+    suspended?: boolean; title?: string; description?: string; cuts?: Array<{ from: string; until: string }>;
   }; // not there: it was never recorded
 }
 

@@ -27,7 +27,7 @@ export function HostMenu(props: StatusProps): JSX.Element {
       <section class="host-actions" aria-label={text.host.title}>
         {view.state === "live" && <Raid {...props} />}
         <Action {...props} icon={<MicOff />} label={text.host.muteAll} work={() => session.api.muteAll()} done={text.host.mutedAll} />
-        {view.recording?.on ? (
+        {view.recording?.on || view.recording?.suspended ? (
           <Action {...props} icon={<Stop />} label={text.recording.stop} work={() => session.api.setRecorded(false)} />
         ) : (
           records &&
