@@ -528,6 +528,7 @@ export interface View {
         access?: "public" | "private";
         owner?: string;
         ownerName?: string;
+        suspended?: boolean;
         title?: string;
         description?: string;
         cuts?: Array<{

@@ -1,0 +1,1 @@
+import"./chunk-QSZSMYP4.js";

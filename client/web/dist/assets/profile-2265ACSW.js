@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-BWTPVT2Q.js";import"./chunk-IXDF23D2.js";import"./chunk-LFE2VMLY.js";import"./chunk-6UB56XZB.js";import"./chunk-7S7FJPD2.js";import"./chunk-SJM7H5ED.js";import"./chunk-SFUVVSD4.js";import"./chunk-JTBYWM73.js";import"./chunk-H4HIF7UY.js";import"./chunk-QMKFOSGE.js";export{a as ProfileSheet};

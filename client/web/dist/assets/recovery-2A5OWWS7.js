@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d}from"./chunk-SJM7H5ED.js";import"./chunk-SFUVVSD4.js";import"./chunk-H4HIF7UY.js";import"./chunk-QMKFOSGE.js";export{b as RecoveryOffer,c as RecoverySheet,d as ReplacedLink,a as markUnsaved};
