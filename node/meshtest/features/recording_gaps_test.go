@@ -1,7 +1,12 @@
 package features_test
 
 import (
+	"errors"
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -10,6 +15,7 @@ import (
 	"rotunda/client/api"
 	"rotunda/client/participant"
 	"rotunda/control/room"
+	"rotunda/node/admin"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 )
@@ -76,4 +82,35 @@ func TestOutageOfTheOnlyNodeIsAGap(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Each holder in turn has its segments corrupted. Both copies are complete again after a minute.
+func TestCorruptedCopyIsReplacedUnaided(t *testing.T) {
+	t.Parallel()
+	meshtest.Scenario(t, "two holders", func(t *testing.T) {
+		m, us, eu, _ := meshtest.ThreeContinents(t)
+		ada := eu.Guest("ada")
+		id := ada.CreateRoomWithStandby(us)
+		ada.Expect(http.StatusOK, "POST", api.RoomPath(id, "/recording"), "")
+		ada.Speak(id, 440)
+		m.Await("both record", func() bool { return min(len(recordedPackets(t, id, eu)), len(recordedPackets(t, id, us))) >= 100 })
+		ada.EndRoom(id)
+		safe := func() bool { return strings.Contains(eu.AdminGet(admin.Recordings.Path()).Body, `"state":"ok"`) }
+		m.Await("both copies are confirmed", safe)
+		want := recordedPackets(t, id, eu, us)
+		for _, n := range []*meshtest.Node{us, eu} {
+			paths, _ := filepath.Glob(filepath.Join(n.Data, "recordings", string(id), "*", "*.voice"))
+			for _, path := range paths {
+				content, err := os.ReadFile(path)
+				content[len(content)/2] ^= 1
+				if err := errors.Join(err, os.WriteFile(path, content, 0o600)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(65 * time.Second)
+			if got := readablePackets(t, id, false, n); !slices.Equal(got, want) || !safe() {
+				t.Fatalf("%s has %d of %d packets, and the list is %s", n.ID, len(got), len(want), eu.AdminGet(admin.Recordings.Path()).Body)
+			}
+		}
+	})
 }

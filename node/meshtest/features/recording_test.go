@@ -158,7 +158,13 @@ func wantEveryPacket(t *testing.T, packets []rotunda.Seq, first rotunda.Seq, lea
 }
 
 // recordedPackets returns the sorted sequence numbers that any of the nodes has on disk, for a room with one speaker.
-func recordedPackets(t *testing.T, room rotunda.RoomID, nodes ...*meshtest.Node) (all []rotunda.Seq) {
+func recordedPackets(t *testing.T, room rotunda.RoomID, nodes ...*meshtest.Node) []rotunda.Seq {
+	t.Helper()
+	return readablePackets(t, room, true, nodes...)
+}
+
+// readablePackets is like recordedPackets. Unless strict is set, it ignores unreadable segments.
+func readablePackets(t *testing.T, room rotunda.RoomID, strict bool, nodes ...*meshtest.Node) (all []rotunda.Seq) {
 	t.Helper()
 	synctest.Wait() // no node is writing
 	for _, n := range nodes {
@@ -176,7 +182,7 @@ func recordedPackets(t *testing.T, room rotunda.RoomID, nodes ...*meshtest.Node)
 				t.Fatal(err)
 			}
 			_, packets, err := segment.Read([segment.KeySize]byte(key), content)
-			if err != nil && len(content) > 0 { // a new segment is empty
+			if strict && err != nil && len(content) > 0 { // a new segment is empty
 				t.Fatal(err)
 			}
 			for _, p := range packets {
