@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"errors"
 	"io"
 	"log"
 	"net"
@@ -62,7 +63,7 @@ func (t *transport) readPackets() {
 		n, from, err := t.packets.ReadFrom(buf)
 		now := time.Now()
 		if err != nil {
-			if t.stopped() {
+			if t.stopped() || errors.Is(err, net.ErrClosed) {
 				return
 			}
 			continue // an ICMP error of an earlier packet
@@ -88,7 +89,7 @@ func (t *transport) accept() {
 	for {
 		c, err := t.listener.Accept()
 		if err != nil {
-			if t.stopped() {
+			if t.stopped() || errors.Is(err, net.ErrClosed) {
 				return
 			}
 			select { // out of file descriptors: they do not come back sooner by asking
