@@ -64,7 +64,8 @@ type rewriter struct {
 	paused bool        // nobody took the source since the newest frame
 	gap    time.Duration
 
-	stalled time.Time // when the last stall ended
+	previous uint32    // the timestamp of the frame with the number newest
+	stalled  time.Time // when the last stall ended
 }
 
 // detach ends the source: the next frame begins another one.
@@ -82,15 +83,17 @@ func (r *rewriter) packet(now time.Time, f *rotunda.Frame) (Packet, Drop) {
 	case !r.source || ahead > jumpMax || r.paused && ahead > 0:
 		r.begin(now, f)
 		p.Marker = true
-	case ahead == 1 && f.IsKeepalive(r.ts-r.shift):
-		r.newest, r.seen, r.unsent = f.Seq, r.seen<<1|1, r.unsent<<1|1
+	case ahead == 1 && f.IsKeepalive(r.previous), ahead > 1 && f.IsKeepalive(f.Timestamp):
+		// After a gap, any empty frame may be a keepalive. If it were sent, a player would discard the frame that it has overtaken.
+		r.seq += uint16(ahead - 1)
+		r.newest, r.previous, r.seen, r.unsent = f.Seq, f.Timestamp, r.seen<<ahead|1, r.unsent<<ahead|1
 		return Packet{}, Keepalive
 	case ahead > 0:
 		p.Marker = r.forward(now, f, ahead)
 	default:
 		return r.behind(p, f, -ahead)
 	}
-	p.Sequence, p.Timestamp = r.seq, r.ts
+	p.Sequence, p.Timestamp, r.previous = r.seq, r.ts, f.Timestamp
 	return p, None
 }
 
