@@ -95,3 +95,31 @@ func TestNoDeadlineByAnUnknownClock(t *testing.T) {
 		}
 	})
 }
+
+// The only node's time of day steps while the room waits for its host. The hold neither shrinks nor grows.
+func TestDeadlineOutlastsAStepOfTheClock(t *testing.T) {
+	for _, step := range []time.Duration{time.Minute, -time.Minute, 2 * time.Hour, -2 * time.Hour} {
+		bubble(t, func(t *testing.T, log *faulty) {
+			var offset atomic.Int64
+			n := startWith(t, Config{Log: log, Node: "n1", Now: func() time.Time { return time.Now().Round(0).Add(time.Duration(offset.Load())) }})
+			id, _, err := n.Create(t.Context(), ada, room.Create{Title: "Live", Node: "n1"})
+			for _, cmd := range []room.Command{room.Present{User: ada.User, Node: "n1"}, room.Absent{User: ada.User, Node: "n1"}} {
+				if err == nil {
+					_, err = n.Do(t.Context(), id, room.Actor{System: true}, cmd)
+				}
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			away, hold := time.Now(), n.get(id).Details.Policy.HostHold.Duration()
+			time.Sleep(time.Second)
+			offset.Store(int64(step))
+			for n.get(id).HeldSince.IsZero() && time.Since(away) < 2*hold {
+				time.Sleep(dueEvery)
+			}
+			if took := time.Since(away); took < hold || took > hold+time.Second {
+				t.Errorf("with a step of %v, the room waited %v for its host, want %v", step, took, hold)
+			}
+		})
+	}
+}

@@ -26,7 +26,7 @@ type follower struct {
 	reads     bool        // followers.follow runs, or is about to
 	missed    bool        // the log may have more than it has read
 	read      time.Time   // time of the last read
-	ticked    time.Time   // time of this node's last Tick
+	ticked    time.Time   // local time of this node's last Tick
 	dueIn     *room.State // the state whose deadline is dueAt
 	dueAt     time.Time
 	audited   time.Time          // when this node last compared the log with its copy
@@ -44,6 +44,8 @@ type follower struct {
 	held    time.Time  // compaction is delayed until this time
 	recent  []Change   // the latest changes, the last one leads to state
 	changed bell       // rung and replaced with every change
+
+	anchor clockAnchor // zero until an event that this node has followed sets a deadline
 
 	announced   uint64 // the sequence number that is being fetched from announcedBy; 0 if none is
 	announcedBy rotunda.NodeID
@@ -86,6 +88,9 @@ func (f *follower) adopt(entries []eventlog.Entry) error {
 			return err
 		}
 		change := step(f.state, event)
+		if !event.Fact && !change.State.Deadline().Equal(f.state.Deadline()) {
+			f.anchor = clockAnchor{event.At, time.Now()}
+		}
 		f.state, f.peer, changed = change.State, "", true
 		f.recent = append(f.recent[f.old():], change) // readers hold slices but never read past their end
 		if event.Type == room.EventErased {           // do not deliver changes from before an erasure
@@ -120,7 +125,7 @@ func (f *follower) jump(o opened) {
 	if o.tail.At.Seq <= f.tail.At.Seq && f.state != nil {
 		return
 	}
-	f.opened, f.recent = o, nil
+	f.opened, f.recent, f.anchor = o, nil, clockAnchor{}
 	f.tell()
 }
 

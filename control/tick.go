@@ -21,6 +21,8 @@ const (
 	dueSpread = 5 * time.Second
 	// dueAgain is how long after a try a node tries again.
 	dueAgain = time.Second
+	// stepMin is the least difference between a room's clock and the mesh's that the delay of an event does not explain.
+	stepMin = 3 * time.Second
 	// dueMax limits concurrent Tick commands.
 	dueMax = 16
 	// visitEvery is how often a node checks the deadline of a room that it does not follow, or sooner if it knows the
@@ -48,7 +50,7 @@ func (m *maintenance) runDeadlines(ctx context.Context, g *errgroup.Group) error
 			continue
 		case <-look:
 		}
-		for _, id := range m.followers.due() {
+		for _, due := range m.followers.due() {
 			select {
 			case places <- struct{}{}:
 			default:
@@ -56,8 +58,8 @@ func (m *maintenance) runDeadlines(ctx context.Context, g *errgroup.Group) error
 			}
 			g.Go(func() error {
 				defer func() { <-places }()
-				if _, err := m.c.Do(ctx, id, room.Actor{System: true}, room.Tick{}); err != nil && ctx.Err() == nil {
-					m.cfg.Logger.Warn("failed to process room deadline", "room", id, "error", err)
+				if _, err := m.c.Do(ctx, due.room, room.Actor{System: true}, due.tick); err != nil && ctx.Err() == nil {
+					m.cfg.Logger.Warn("failed to process room deadline", "room", due.room, "error", err)
 				}
 				return nil
 			})
@@ -71,8 +73,30 @@ func (fs *followers) follows() bool {
 	return len(fs.rooms) > 0
 }
 
+// clockAnchor ties the time of the event that set a room's deadline to this node's monotonic clock.
+type clockAnchor struct{ logged, applied time.Time }
+
+// timeOfDeadline returns the time by the clock that set the deadline of a live room, and whether the mesh's time has stepped since.
+// Otherwise it returns now. The caller holds followers.mu.
+func (f *follower) timeOfDeadline(now time.Time) (at time.Time, stepped bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if at = f.anchor.logged.Round(0).Add(time.Since(f.anchor.applied)); f.anchor.applied.IsZero() || f.state.Phase != room.Live {
+		return now, false
+	}
+	if now.Sub(at).Abs() < stepMin {
+		return now, false
+	}
+	return at, true
+}
+
+type dueRoom struct {
+	room rotunda.RoomID
+	tick room.Tick
+}
+
 // due returns the followed rooms that this node should tick now, and records the attempt.
-func (fs *followers) due() []rotunda.RoomID {
+func (fs *followers) due() []dueRoom {
 	if fs.cfg.ClockKnown != nil && !fs.cfg.ClockKnown() {
 		return nil
 	}
@@ -85,10 +109,10 @@ func (fs *followers) due() []rotunda.RoomID {
 	if !fs.available {
 		return nil
 	}
-	var out []rotunda.RoomID
+	var out []dueRoom
 	for id, f := range fs.rooms {
 		at := f.deadline()
-		if at.IsZero() || f.ticked.After(now.Add(-dueAgain)) {
+		if at.IsZero() || time.Since(f.ticked) < dueAgain {
 			continue
 		}
 		if f.dueIn.Missed(now) && !f.dueIn.Missed(now.Add(-leap)) { // a leap of the clock must not cancel scheduled rooms
@@ -100,12 +124,15 @@ func (fs *followers) due() []rotunda.RoomID {
 			}
 			at = at.Add(dueLate + fs.c.share(id, dueSpread))
 		}
-		if !now.Before(at) {
-			f.ticked = now
-			out = append(out, id)
+		if now, stepped := f.timeOfDeadline(now); !now.Before(at) {
+			due := dueRoom{room: id}
+			if stepped {
+				due.tick.Due = f.dueAt
+			}
+			f.ticked, out = time.Now(), append(out, due)
 		}
 	}
-	slices.Sort(out)
+	slices.SortFunc(out, func(a, b dueRoom) int { return cmp.Compare(a.room, b.room) })
 	return out
 }
 

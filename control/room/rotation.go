@@ -136,9 +136,9 @@ func (s *State) turnDue() time.Time {
 }
 
 // turnOn does what turnDue waited for.
-func (d *draft) turnOn() {
+func (d *draft) turnOn(now time.Time) {
 	r := d.Rotation
-	if r.Until.After(d.now) {
+	if r.Until.After(now) {
 		d.emitAsNode(Event{Type: EventTurnWarned, User: r.User})
 		return
 	}

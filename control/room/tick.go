@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -49,7 +50,10 @@ const dueMax = 16
 
 // Tick does what is due at the time it is decided. Nothing in a room happens by itself: nodes say Tick at the Deadline,
 // and the log lets one of them be first.
-type Tick struct{}
+type Tick struct {
+	// Due is set if the time of day has stepped. It is the deadline that has passed by the sender's monotonic clock.
+	Due time.Time `json:"-"`
+}
 
 func (Tick) Name() string                         { return "tick" }
 func (Tick) subject(*State, Actor) rotunda.UserID { return "" }
@@ -73,10 +77,10 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-func (Tick) decide(d *draft) error {
+func (c Tick) decide(d *draft) error {
 	for range dueMax {
 		due := d.Deadline()
-		if due.IsZero() || due.After(d.now) {
+		if due.IsZero() || !due.Equal(c.Due) && due.After(earlier(d.now, c.Due)) {
 			return nil
 		}
 		switch {
@@ -91,7 +95,7 @@ func (Tick) decide(d *draft) error {
 		case due.Equal(d.hostDue()):
 			d.passOn()
 		default:
-			d.turnOn()
+			d.turnOn(cmp.Or(c.Due, d.now))
 		}
 		d.settle()
 	}
