@@ -2,6 +2,7 @@ package rooms
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -40,23 +41,30 @@ type FrameSink func(now time.Time, from *desired.Pull, f *rotunda.Frame, storabl
 // SetRecorder makes this node record rooms. Call it before Run.
 func (rs *Rooms) SetRecorder(r Recorder) { rs.cfg.recorder = r }
 
-// record starts or stops this node's recorder. The home and the standby record while recording is on. The caller holds
-// r.mu.
+// record starts or stops this node's recorder. The home and the standby record while recording is on. So does a replaced home for as
+// long as listeners hear its program, because the new home may not receive the speakers yet. The caller holds r.mu.
 func (r *server) record() {
 	recorder, s := r.cfg.recorder, r.state
 	if recorder == nil {
 		return
 	}
-	if r.home == nil || !s.Recording.On || s.Phase != room.Live {
-		if r.home != nil {
-			r.home.record(nil)
+	homes := slices.Collect(maps.Keys(r.leaving))
+	if r.home != nil {
+		homes = append(homes, r.home)
+	}
+	if len(homes) == 0 || !s.Recording.On || s.Phase != room.Live {
+		for _, h := range homes {
+			h.record(nil)
 		}
 		if recorder.Stop(r.id); s.Recording.Suspended {
 			recorder.Suspended(r.id)
 		}
 		return
 	}
-	r.home.record(&recordingTarget{recorder.Record(r.timeline.at, s), s.Recording.Since.Add(RecordAfter)})
+	sink := recorder.Record(r.timeline.at, s)
+	for _, h := range homes {
+		h.record(&recordingTarget{sink, s.Recording.Since.Add(RecordAfter)})
+	}
 	recorder.Observe(s)
 }
 

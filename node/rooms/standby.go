@@ -238,9 +238,11 @@ func (r *server) retire(h *home, d desired.Duties) {
 	if !lingers || !r.cfg.Tasks.Start(func(ctx context.Context) {
 		r.awaitUnsubscribed(ctx, h)
 		r.mu.Lock()
+		defer r.mu.Unlock()
 		delete(r.leaving, h)
-		r.mu.Unlock()
-		h.close()
+		if h.close(); !r.closed {
+			r.record()
+		}
 	}) {
 		h.close()
 		return
