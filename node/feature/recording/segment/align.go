@@ -39,7 +39,7 @@ type Placed struct {
 // Align reads each source once, and holds only the segments around the current position. It returns the number of
 // unreadable sources and the first error of out.
 func Align(sources []Source, out func(Placed) error) (unread int, err error) {
-	a := aligner{sources: slices.Clone(sources), sessions: map[rotunda.Epoch]*session{}}
+	a := aligner{sources: slices.Clone(sources), sessions: map[rotunda.Epoch][]*session{}}
 	slices.SortStableFunc(a.sources, func(a, b Source) int { return cmp.Compare(a.Begun, b.Begun) })
 	var end Ticks // of the last packet that was sent
 	for p, ok := a.next(); ok; p, ok = a.next() {
@@ -57,8 +57,8 @@ func Align(sources []Source, out func(Placed) error) (unread int, err error) {
 type aligner struct {
 	sources  []Source // not read yet, the earliest first
 	unread   int
-	sessions map[rotunda.Epoch]*session
-	active   []*session // the sessions that have queued packets
+	sessions map[rotunda.Epoch][]*session // see restarts
+	active   []*session                   // the sessions that have queued packets
 }
 
 // next removes and returns the packet with the earliest position. It reports false at the end.
@@ -101,21 +101,51 @@ func (a *aligner) read(source Source) {
 		a.unread++
 		return
 	}
-	s := a.sessions[source.Epoch]
-	if s == nil {
-		s = &session{epoch: source.Epoch}
-		a.sessions[source.Epoch] = s
-	}
 	for _, p := range packets {
+		s := a.sessionOf(source.Epoch, p)
 		if q, ok := newQueued(p); ok && (!s.started || p.Seq > s.last.Seq) {
 			s.queue = append(s.queue, q)
 		}
 	}
-	slices.SortFunc(s.queue, func(a, b queued) int { return cmp.Compare(a.Seq, b.Seq) })
-	s.queue = slices.CompactFunc(s.queue, func(a, b queued) bool { return a.Seq == b.Seq })
-	if len(s.queue) > 0 && !slices.Contains(a.active, s) {
-		a.active = append(a.active, s)
+	for _, s := range a.sessions[source.Epoch] {
+		slices.SortFunc(s.queue, func(a, b queued) int { return cmp.Compare(a.Seq, b.Seq) })
+		s.queue = slices.CompactFunc(s.queue, func(a, b queued) bool { return a.Seq == b.Seq })
+		if len(s.queue) > 0 && !slices.Contains(a.active, s) {
+			a.active = append(a.active, s)
+		}
 	}
+}
+
+// restarts reports whether a packet belongs to a later session than newest, although both have the same epoch. The two sides of a
+// partition can assign the same epoch, and each session numbers its packets from 1.
+func restarts(p, newest Packet) bool {
+	return p.Seq <= newest.Seq && p.Origin-newest.Origin > stepMin.Microseconds() && !p.precedes(newest)
+}
+
+// precedes reports whether p has the timestamp of a packet that the other one has overtaken.
+func (p Packet) precedes(other Packet) bool {
+	return Ticks(other.Timestamp-p.Timestamp) < ticks(time.Minute)
+}
+
+// sessionOf returns the session to which a packet belongs.
+func (a *aligner) sessionOf(epoch rotunda.Epoch, p Packet) *session {
+	all := a.sessions[epoch]
+	i := len(all) - 1
+	for i > 0 && p.Origin < all[i].begun {
+		i--
+	}
+	if i < 0 || i == len(all)-1 && restarts(p, all[i].newest) {
+		s := &session{epoch: epoch, begun: p.Origin, newest: p}
+		if i >= 0 {
+			s.begun = (p.Origin + all[i].newest.Origin) / 2
+		}
+		a.sessions[epoch] = append(all, s)
+		return s
+	}
+	if p.Seq > all[i].newest.Seq {
+		all[i].newest = Packet{Seq: p.Seq, Timestamp: p.Timestamp, Origin: p.Origin}
+	}
+	return all[i]
 }
 
 // queued is a packet that waits for its position.
@@ -145,6 +175,8 @@ func (q *queued) after(other *queued) Ticks { return Ticks(int32(q.Timestamp - o
 // session is a microphone session, which has its own sequence numbers and timestamps.
 type session struct {
 	epoch   rotunda.Epoch
+	begun   int64    // the Origin that separates it from an earlier session with the same epoch
+	newest  Packet   // the one with the highest number that was read
 	queue   []queued // in sequence order
 	started bool
 	last    queued // the previous packet

@@ -67,6 +67,10 @@ func TestAlign(t *testing.T) {
 		speech    int           // packets of speech in the result, at least
 		splices   int           // gaps and overlaps within speech, at most
 	}{
+		"two sessions in one epoch": {[]sender{{until: 10 * second}, {from: 12 * second, until: 20 * second, change: func(_ time.Duration, p *Packet) bool {
+			p.Timestamp += 1 << 30
+			return true
+		}}}, 10 * time.Millisecond, 900, 1},
 		"jitter":                    {[]sender{{until: 3 * minute}}, 10 * time.Millisecond, 9000, 0},
 		"copies":                    {[]sender{{until: 2 * minute}, {until: 70 * second}}, 10 * time.Millisecond, 6000, 0},
 		"fast clock":                {[]sender{{until: 20 * minute, ppm: 200, pauses: true}}, 10 * time.Millisecond, 45000, 0},

@@ -42,7 +42,7 @@ func (pl *placer) place(packets []trackPacket) (at Ticks, ok bool) {
 	p := &packets[0]
 	period := p.arrival.floor(ticks(anchorPeriod))
 	t, known := pl.tracks[p.Track]
-	if !known {
+	if known = known && !restarts(p.Packet, Packet{Seq: t.seq, Timestamp: t.expected, Origin: t.arrived.Micros()}); !known {
 		t = &placement{end: leastDelayed(packets).round(frameTicks), expected: p.Timestamp, spoke: p.Timestamp, period: period}
 		pl.tracks[p.Track] = t
 	}

@@ -67,3 +67,28 @@ func TestEveryPacketOnce(t *testing.T) {
 		}
 	})
 }
+
+// Both sides of a partition have assigned the same epoch, so the numbers of the second session repeat those of the first.
+func TestTwoSessionsInOneEpoch(t *testing.T) {
+	var sources []segment.Source
+	for session := range 2 {
+		packets := make([]segment.Packet, 200)
+		for i := range packets {
+			packets[i] = segment.Packet{
+				Seq: rotunda.Seq(i + 1), Timestamp: uint32(session<<30 + i*rotunda.FrameTicks), Origin: began.UnixMicro() + int64(250*session+i)*20_000,
+				Level: 20, Payload: binary.BigEndian.AppendUint32([]byte{0xf8}, uint32(i)),
+			}
+		}
+		sources = append(sources, sourceOf(1, 1, packets))
+	}
+	played := 0
+	_, err := play(sources, opus.Codecs(), func(_ time.Time, f *rotunda.Frame) error {
+		if len(f.Payload) == 5 {
+			played++
+		}
+		return nil
+	})
+	if played != 400 || err != nil {
+		t.Errorf("%d packets were played (%v), want 400", played, err)
+	}
+}
