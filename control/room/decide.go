@@ -94,7 +94,7 @@ func (d *draft) admit(cmd Command) error {
 func settled(cmd Command) bool {
 	switch cmd.(type) {
 	case End, Erase, CompleteOccurrence, SetAdmission, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, MarkRecordingReady, MarkAttendanceReady, WithdrawConsent, AddWithdrawalKey, Speaking,
-		KeepRecording, RemoveQuestion, ClosePoll, RemovePoll:
+		ReportUnmixed, KeepRecording, RemoveQuestion, ClosePoll, RemovePoll:
 		return true
 	}
 	return false

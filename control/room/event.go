@@ -165,6 +165,7 @@ type Event struct {
 	URL    string                     `json:"url,omitempty"`
 	Turn   Seconds                    `json:"turn,omitempty"`
 	Warn   Seconds                    `json:"warn,omitempty"`
+	From   time.Time                  `json:"from,omitzero"`
 	Until  time.Time                  `json:"until,omitzero"`
 	Talk   map[rotunda.UserID]Seconds `json:"talk,omitempty"`
 	Totals Totals                     `json:"totals,omitzero"`

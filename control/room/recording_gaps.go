@@ -1,6 +1,7 @@
 package room
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -25,12 +26,45 @@ type Recovery struct {
 	Dropped bool `json:"dropped,omitempty"`
 	// Suspended is set if recording was suspended from Since until At. Such an entry has no speakers.
 	Suspended bool `json:"suspended,omitempty"`
+	// Unmixed is set if the speaker's node played them from Since until At, while it reached no node that records.
+	Unmixed bool `json:"unmixed,omitempty"`
+}
+
+// SettledUnmixed is the reason of the EventSettled that records a ReportUnmixed. Earlier releases ignore that event.
+const SettledUnmixed = "unmixed"
+
+// ReportUnmixed reports that a node has played a speaker to its listeners while it was cut off from the home and the standby.
+type ReportUnmixed struct {
+	User        rotunda.UserID
+	Node        rotunda.NodeID
+	From, Until time.Time
+}
+
+// Name implements Command.
+func (ReportUnmixed) Name() string                           { return "report_unmixed" }
+func (c ReportUnmixed) subject(*State, Actor) rotunda.UserID { return c.User }
+
+func (c ReportUnmixed) decide(d *draft) error {
+	if err := c.Node.Valid(); err != nil {
+		return fmt.Errorf("node: %w: %v", ErrInvalid, err)
+	}
+	ssrc := d.SSRC(c.User)
+	known := slices.ContainsFunc(d.Recording.Recoveries, func(r Recovery) bool {
+		return r.Unmixed && r.Speakers[0] == ssrc && !r.Since.After(c.From) && !r.At.Before(c.Until)
+	})
+	if ssrc != 0 && d.HasConsented(c.User) && c.From.Before(c.Until) && !known {
+		d.emit(Event{Type: EventSettled, Reason: SettledUnmixed, Node: c.Node, SSRC: ssrc, From: c.From, Until: c.Until})
+	}
+	return nil
 }
 
 // trackRecoveries adds to Recording.Recoveries. It is called before e is applied.
 func (s *State) trackRecoveries(e Event) {
 	if s.Recording.Suspended && (e.Type == EventRecording || e.Type == EventRecordingStopped || e.Type == EventEnded) {
 		s.Recording.addRecovery(Recovery{At: e.At, Since: s.Recording.Since, Suspended: true})
+	}
+	if e.Type == EventSettled && e.Reason == SettledUnmixed {
+		s.Recording.addRecovery(Recovery{At: e.Until, Since: e.From, Speakers: []rotunda.SSRC{e.SSRC}, Unmixed: true})
 	}
 	if !s.Recording.On || s.Phase != Live || e.Type != EventHomed && e.Type != EventPublished && e.Type != EventGone {
 		return
@@ -53,11 +87,15 @@ func (s *State) trackRecoveries(e Event) {
 	}
 }
 
-// addRecovery appends to r.Recoveries. Only the log knows of suspensions, so they are merged instead of dropped when the list is full.
+// addRecovery appends to r.Recoveries. When the list is full, it first drops the entries whose gaps a recorder notices too.
+// Only the log knows of suspensions, so they are merged instead of dropped.
 func (r *Recording) addRecovery(added Recovery) {
 	all := append(slices.Clone(r.Recoveries), added)
 	if len(all) > recoveriesMax {
-		i := slices.IndexFunc(all[:recoveriesMax], func(r Recovery) bool { return !r.Suspended })
+		i := slices.IndexFunc(all, func(r Recovery) bool { return !r.Suspended && !r.Unmixed })
+		if i < 0 {
+			i = slices.IndexFunc(all, func(r Recovery) bool { return !r.Suspended })
+		}
 		if i < 0 {
 			i, all[1].Since = 0, all[0].Since
 		}

@@ -107,7 +107,8 @@ var eventDocs = []struct {
 		{EventRemoved, "`user` was removed from the room, and may also be banned from it."},
 		{EventUnbanned, "`user` may join the room again."},
 		{EventReported, "A user or the room was reported. Only the operator sees the event."},
-		{EventSettled, "A decision made while the control log was unavailable had no effect by the time it was written."},
+		{EventSettled, "A decision made while the control log was unavailable had no effect by the time it was written. " +
+			"With the reason `unmixed`, a node that was cut off reports audio that the recording may lack."},
 	}},
 	{"Media and presence", []eventDoc{
 		{EventPublished, "`user` started sending audio."},

@@ -47,14 +47,15 @@ type server struct {
 	state          *room.State
 	loadErr        error // set if the room does not exist
 	mics           map[rotunda.UserID]*mic
-	oldMics        []*mic                       // microphones that are being replaced by a newer session
-	suspended      map[*mic]time.Time           // microphones that the log has dropped, and since when; see resume
-	stage          pulls                        // subscriptions to the other speakers, for local speakers
-	home           *home                        // nil if this node is neither the home nor the standby
-	leaving        map[*home]struct{}           // replaced homes, which run until the next home's program arrives
-	takeoverEpoch  rotunda.Epoch                // the epoch of a takeover that is not in the log yet; 0: none
-	backoff        failover.HandoverBackoff     // backoff between handovers caused by overload
-	reportingEpoch bool                         // reportEpoch is running
+	oldMics        []*mic                   // microphones that are being replaced by a newer session
+	suspended      map[*mic]time.Time       // microphones that the log has dropped, and since when; see resume
+	stage          pulls                    // subscriptions to the other speakers, for local speakers
+	home           *home                    // nil if this node is neither the home nor the standby
+	leaving        map[*home]struct{}       // replaced homes, which run until the next home's program arrives
+	takeoverEpoch  rotunda.Epoch            // the epoch of a takeover that is not in the log yet; 0: none
+	backoff        failover.HandoverBackoff // backoff between handovers caused by overload
+	reportingEpoch bool                     // reportEpoch is running
+	unrecorded     unrecordedSpeech
 	unmixed        bool                         // listeners receive the speakers' own streams
 	askedToMove    []rotunda.UserID             // users on stage who were asked to move during this isolation
 	hadMic         map[rotunda.UserID]time.Time // when each recent speaker lost their microphone session; zero while they have one
@@ -215,6 +216,7 @@ func (r *server) reconcile() {
 	r.suspendDropped()
 	r.unmixed = r.side().Unmixed(desiredRoom(r.state))
 	view := r.view()
+	r.trackUnmixed(view)
 	r.dropBackstageStreams(view)
 	r.silence(view)
 	local := desired.Local{Node: r.cfg.Node, Taken: r.takeoverEpoch}

@@ -74,6 +74,11 @@ func (d *disk) cacheStem(id rotunda.RoomID, room Room) string {
 	for _, cut := range room.Cuts {
 		key = Digest(key, cut.From.UnixMilli(), cut.Until.UnixMilli())
 	}
+	for _, r := range room.Recoveries {
+		if r.Unmixed { // it may be reported after the room has ended
+			key = Digest(key, r.At.UnixMilli())
+		}
+	}
 	return filepath.Join(d.dir(id), filePrefix+key)
 }
 

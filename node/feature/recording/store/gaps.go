@@ -53,13 +53,18 @@ func (h hole) skipped() int64 {
 	return int64(h.after.seq) - int64(h.before.seq) - 1
 }
 
+// restartsAfter reports whether r repeats the numbers of an earlier run later in time. Its session then has the same epoch as another.
+func (r run) restartsAfter(earlier run) bool {
+	return r.first.seq <= earlier.last.seq && r.first.origin-earlier.last.origin > holeMin.Microseconds()
+}
+
 // joinRuns returns the union of the runs.
 func joinRuns(runs []run) (joined []run) {
 	slices.SortFunc(runs, func(a, b run) int {
 		return cmp.Or(cmp.Compare(a.first.epoch, b.first.epoch), cmp.Compare(a.first.seq, b.first.seq))
 	})
 	for _, r := range runs {
-		if n := len(joined) - 1; n < 0 || joined[n].last.epoch != r.first.epoch || joined[n].last.seq+1 < r.first.seq {
+		if n := len(joined) - 1; n < 0 || joined[n].last.epoch != r.first.epoch || joined[n].last.seq+1 < r.first.seq || r.restartsAfter(joined[n]) {
 			joined = append(joined, r)
 		} else if r.last.seq > joined[n].last.seq {
 			joined[n].last = r.last
@@ -84,6 +89,20 @@ func holesOf(runs []run) (holes []hole) {
 	}
 	h.Until, h.after = math.MaxInt64, probedPacket{}
 	return append(holes, h)
+}
+
+// reversals returns the periods that a speaker's sessions occupy twice, because a node has started with a clock that was set back.
+// A replay can play only one of the two. lead is how long such a node waits before it records.
+func reversals(runs []run, lead time.Duration) (all []Period) {
+	var end int64 // of the earlier sessions
+	runs = joinRuns(runs)
+	for i, r := range runs {
+		if i > 0 && r.first.epoch != runs[i-1].first.epoch && r.first.epoch != segment.Backfill && end-r.first.origin > gapMin.Microseconds() {
+			all = append(all, Period{r.first.origin - lead.Microseconds(), end})
+		}
+		end = max(end, r.last.origin+frameMicros)
+	}
+	return all
 }
 
 // gapOf returns the part of the hole that a holder's loss makes a gap. The result is empty if there is none.
@@ -119,6 +138,9 @@ func (l loss) gapOf(h hole, ended time.Time) Period {
 func recoveryGap(r room.Recovery, since time.Time, h hole) Period {
 	at, split := r.At.UnixMicro(), r.At.Add(-recoveryLead).UnixMicro()
 	g := Period{max(h.From, since.UnixMicro()), h.Until}
+	if r.Unmixed {
+		return Period{g.From, min(g.Until, at)}
+	}
 	if h.skipped() > 0 {
 		if h.skipped() <= gapFramesMin || h.From > at || h.Until <= split || g.Until-g.From <= gapFramesMin*frameMicros {
 			return Period{}
@@ -206,6 +228,11 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 			}
 		}
 	}
+	for v, runs := range f.runs {
+		if v.language == "" {
+			all = append(all, reversals(runs, f.room.RecordAfter)...)
+		}
+	}
 	for _, r := range f.room.Recoveries {
 		if r.Suspended { // clocks may differ between the two events
 			all = append(all, Period{min(r.Since.UnixMicro(), r.At.UnixMicro()), r.At.Add(f.room.RecordAfter).UnixMicro()})
@@ -215,6 +242,9 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 				continue
 			}
 			since := slices.MaxFunc([]time.Time{r.Since.Add(f.room.RecordAfter), f.room.ConsentedAt[ssrc]}, time.Time.Compare)
+			if r.Unmixed && r.Since.After(f.room.ConsentedAt[ssrc]) {
+				since = r.Since
+			}
 			for _, h := range f.holes(voice{ssrc: ssrc}) {
 				all = append(all, recoveryGap(r, since, h))
 			}

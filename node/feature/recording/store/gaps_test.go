@@ -122,3 +122,33 @@ func TestJoinedLossesAreBoundedAndCoverAll(t *testing.T) {
 		}
 	})
 }
+
+func TestGapsThatNoRecorderNotices(t *testing.T) {
+	session := func(epoch rotunda.Epoch, seq, first, end int) segment.Source {
+		var packets []segment.Packet
+		for i := first; i < end; i++ {
+			packets = append(packets, segment.Packet{Seq: rotunda.Seq(seq + i - first), Origin: frames(i, i).From})
+		}
+		return segment.Source{Track: segment.Track{SSRC: 1, Epoch: epoch}, Read: func() ([]segment.Packet, error) { return packets, nil }}
+	}
+	unmixed := room.Recovery{Since: time.UnixMicro(frames(90, 90).From), At: time.UnixMicro(frames(200, 200).From), Speakers: []rotunda.SSRC{1}, Unmixed: true}
+	for name, c := range map[string]struct {
+		sources    []segment.Source
+		recoveries []room.Recovery
+		want       []Period
+	}{
+		"a short loss":                  {[]segment.Source{session(1, 1, 0, 100), session(1, 106, 105, 300)}, nil, nil},
+		"the same, but heard unmixed":   {[]segment.Source{session(1, 1, 0, 100), session(1, 106, 105, 300)}, []room.Recovery{unmixed}, []Period{frames(100, 105)}},
+		"a whole session heard unmixed": {nil, []room.Recovery{unmixed}, []Period{frames(90, 200)}},
+		"a speaker changes nodes":       {[]segment.Source{session(1, 1, 0, 500), session(2, 1, 450, 900)}, nil, nil},
+		"a restart with an earlier time": {
+			[]segment.Source{session(1, 1, 0, 1000), session(2, 1, 400, 1200)}, nil, []Period{frames(300, 1000)},
+		},
+	} {
+		finder := findGaps(Room{Speakers: map[rotunda.SSRC]bool{1: true}, Recoveries: c.recoveries, RecordAfter: 2 * time.Second}, c.sources)
+		finder.holes(voice{ssrc: 1}) // like playback, this reads the segments
+		if got := periodsOf(finder.gaps("", nil)); !slices.Equal(got, c.want) {
+			t.Errorf("%s: the gaps are %v, want %v", name, got, c.want)
+		}
+	}
+}

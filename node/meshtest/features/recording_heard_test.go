@@ -1,0 +1,52 @@
+package features_test
+
+import (
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda/client/api"
+	"rotunda/node/meshtest"
+)
+
+// The room follows its host to a node that has not recorded it so far. The old home records until the new one has taken over.
+func TestRecordingFollowsTheHome(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m, us, eu, ap := meshtest.ThreeContinents(t)
+		ada, bob := us.Guest("ada"), us.Guest("bob")
+		room := ada.CreateRoomWithStandby(eu)
+		ada.Expect(http.StatusOK, "POST", api.RoomPath(room, "/recording"), "")
+		bob.JoinStage(room, ada)
+		bob.Expect(http.StatusOK, "PUT", api.RoomPath(room, "/recording/agreement"), "")
+		bob.Speak(room, 440)
+		us.Guest("cyd").Listen(room)
+		m.Await("the home records", func() bool { return len(recordedPackets(t, room, us)) >= 50 })
+
+		ada.At(ap).OpenMicrophone(room)
+		m.Await("the new home records", func() bool { return len(recordedPackets(t, room, ap)) >= 100 })
+		wantEveryPacket(t, recordedPackets(t, room, m.Nodes()...), recordedPackets(t, room, us)[0], 150)
+	})
+}
+
+// An edge is cut off for less time than a speaker's own outage needs to count as a gap. Its listener hears its speaker meanwhile.
+func TestSpeechAtACutOffEdgeIsAGap(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording}, "us-east")
+		edge, ada := m.AddEdge("eu-west"), m.Nth(0).Guest("ada")
+		room := ada.CreateRoom()
+		ada.Expect(http.StatusOK, "POST", api.RoomPath(room, "/recording"), "")
+		ada.At(edge).Speak(room, 440)
+		m.Nth(0).Guest("bob").At(edge).Listen(room)
+		time.Sleep(5 * time.Second)
+
+		heal := m.Partition(edge)
+		time.Sleep(2800 * time.Millisecond)
+		heal()
+		m.Await("the edge reports what it has played", func() bool { return m.LogContains(`"unmixed"`) })
+		ada.EndRoom(room)
+		meshtest.WantText(t, "the index", ada.Expect(http.StatusOK, "GET", api.RoomPath(room, "/recording"), ""), true, `"complete":false`, `"gaps"`)
+	})
+}

@@ -1,0 +1,71 @@
+package rooms
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"rotunda"
+	"rotunda/control"
+	"rotunda/control/room"
+	"rotunda/internal/wait"
+	"rotunda/node/rooms/desired"
+)
+
+const (
+	// unmixedReportsMax limits a room's reports that wait for the log. Beyond it, a period stays open until one of them is written.
+	unmixedReportsMax = 32
+	// unmixedRetry is the pause between two attempts to write a report.
+	unmixedRetry = time.Second
+)
+
+// unrecordedSpeech tracks the speakers whom this node plays unmixed in a recorded room. Only the home and the standby record, so
+// only this node knows that the replay lacks what its listeners heard. It is guarded by server.mu.
+type unrecordedSpeech struct {
+	since   map[rotunda.UserID]time.Time // on the room's timeline
+	waiting int                          // reports
+}
+
+// trackUnmixed starts and ends the periods of unrecorded speech. The caller holds r.mu.
+func (r *server) trackUnmixed(view desired.Room) {
+	u := &r.unrecorded
+	if !view.Unmixed && len(u.since) == 0 {
+		return
+	}
+	now, audible := r.timeline.at(time.Now()), map[rotunda.UserID]time.Time{}
+	for _, s := range view.Speakers {
+		if view.Unmixed && view.Live && r.state.Recording.On && s.Node == r.cfg.Node && !s.Muted {
+			audible[s.User] = now
+		}
+	}
+	for user, since := range u.since {
+		if _, continues := audible[user]; continues || u.waiting >= unmixedReportsMax {
+			audible[user] = since
+		} else {
+			r.reportUnmixed(room.ReportUnmixed{User: user, Node: r.cfg.Node, From: since, Until: now})
+		}
+	}
+	u.since = audible
+}
+
+// reportUnmixed writes a period to the log, as soon as that is available. The caller holds r.mu.
+func (r *server) reportUnmixed(report room.ReportUnmixed) {
+	r.unrecorded.waiting++
+	r.cfg.Tasks.Start(func(ctx context.Context) {
+		defer r.Retain()()
+		for {
+			_, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, report)
+			if retry := errors.Is(err, control.ErrUnavailable) || errors.Is(err, control.ErrUnknownOutcome); !retry || !wait.Sleep(ctx, unmixedRetry) {
+				if err != nil {
+					r.cfg.Logger.Warn("cannot report audio that the recording may lack", "room", r.id, "user", report.User, "error", err)
+				}
+				break
+			}
+		}
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.unrecorded.waiting--; !r.closed {
+			r.trackUnmixed(r.view())
+		}
+	})
+}
