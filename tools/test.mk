@@ -2,14 +2,15 @@
 
 .PHONY: test thorough check lint test-system test-timing screens fuzz kills push-bench drill test-seaweedfs test-kubernetes \
   prepare prepare-all base-packages packages interop react-example test-go test-web test-realtime test-main-path test-race test-race-realtime \
-  test-tools test-nodes test-deploy test-page test-processes test-compat test-overlapped test-sim vulnerabilities
+  test-tools test-nodes test-deploy test-page test-processes test-compat test-overlapped test-sim vulnerabilities \
+  replay sweep test-meshes test-replay
 
 # The three suites. Their stages run one after another, so that real-time tests compete only with stages of the lowest priority.
-TEST_STAGES := test-go test-web test-realtime
+TEST_STAGES = test-go $(if $(REPLAY),test-meshes) test-web test-realtime
 SYSTEM_STAGES := test-overlapped test-page
 # test-overlapped runs two groups at once. The first spends about half of its time waiting, and the second does not depend on the clock.
 WAITING_STAGES := test-nodes test-race-realtime test-deploy test-processes test-compat
-BACKGROUND_STAGES := lint test-tools test-race
+BACKGROUND_STAGES := lint test-tools test-replay test-race
 
 test: ## Run the package tests, the virtual meshes, the web tests and the main path in a browser
 	@tools/stages prepare $(TEST_STAGES) test-main-path
@@ -17,8 +18,10 @@ test: ## Run the package tests, the virtual meshes, the web tests and the main p
 test-system: ## Run what CI adds: lint, the race detector, browsers, processes and the upgrade from the previous release
 	@tools/stages prepare-all $(SYSTEM_STAGES)
 
+thorough: export REPLAY = 1
 thorough: ## Run the tests of CI with long sweeps, all earlier releases and govulncheck (hours)
-	@ROTUNDA_THOROUGH=1 AGAIN='-count=1 -shuffle=on' tools/stages prepare-all $(TEST_STAGES) $(SYSTEM_STAGES) test-sim test-site vulnerabilities
+	@ROTUNDA_THOROUGH=1 ROUNDS=300 AGAIN='-count=1 -shuffle=on' \
+	  tools/stages prepare-all $(TEST_STAGES) $(SYSTEM_STAGES) sweep test-sim test-site vulnerabilities
 
 # Without this, every process of a -race test sleeps for a second when it exits.
 export GORACE ?= atexit_sleep_ms=0
@@ -27,7 +30,10 @@ export GORACE ?= atexit_sleep_ms=0
 AGAIN ?=
 # LONG=1 adds the tests in tools/long-tests.txt to `make test`.
 LONG ?= $(ROTUNDA_THOROUGH)
-SKIP_LONG = -test.skip '^($(shell grep ^Test tools/long-tests.txt | xargs | tr ' ' '|'))$$'
+LONG_TESTS = '^($(shell grep ^Test tools/long-tests.txt | xargs | tr ' ' '|'))$$'
+SKIP_LONG = -test.skip $(LONG_TESTS)
+# REPLAY=1 makes `make test` run the meshes with tools/replay, which needs its own build of all packages.
+REPLAY ?=
 # Build products that are slow to make and rarely change are shared by all checkouts.
 CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/rotunda-tests
 # The timeout only detects hangs.
@@ -64,7 +70,7 @@ RACE_SHORT = -test.short $(SKIP_LONG)
 RACED_MESHES := ./node/meshtest/failover -run '^Test(Drain|HomeRestarts|DrainOfHomeWhileItMixes|BansReachEdges)$$'
 
 # Earlier releases, oldest first. Add every release here and to `releases` in tools/e2e/compat.
-RELEASES := $(addprefix bin/rotunda-,97ac4c2 c6622a6 7d6eae5d 67318824 e121b5f5 ebadb863)
+RELEASES := $(addprefix bin/rotunda-,97ac4c2 c6622a6 7d6eae5d 67318824 e121b5f5 ebadb863 fc44fb05)
 TESTED_RELEASES := $(if $(ROTUNDA_THOROUGH),$(RELEASES),$(lastword $(RELEASES)))
 # $(call e2e,FOLDER) runs tests with browsers or real processes. E2EFLAGS=-v shows each test's output.
 e2e = cd tools/e2e/$(1) && $(GO) test -vet=off -count=1 $(TIMEOUT) $(E2EFLAGS)
@@ -96,7 +102,29 @@ vulnerabilities:
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@latest ./...
 
 test-go:
-	@$(TEST) $(if $(LONG),,$(SKIP_LONG)) $(VIRTUAL)
+	@$(TEST) $(if $(LONG),,$(SKIP_LONG)) $(filter-out $(if $(REPLAY),rotunda/node/meshtest%),$(VIRTUAL))
+
+MESHES := ./node/meshtest/...
+STORY := TestRandomFaults
+bin/replay: $(wildcard tools/replay/*.go tools/replay/*.txt)
+	cd tools && $(GO) build -o ../bin/replay ./replay
+
+# The schedule is fixed, so a commit that passes once passes always. test-replay runs the story.
+test-meshes: bin/replay
+	@bin/replay -skip $(if $(LONG),'^$(STORY)$$',$(LONG_TESTS)) $(if $(ROTUNDA_THOROUGH),-timeout 5h) $(MESHES)
+
+test-replay: bin/replay
+	cd tools && $(GO) test -vet=off -count=1 ./replay
+	bin/replay -run '^$(STORY)$$' -same 2 ./node/meshtest
+
+# These variables come from the command line. RUN is a test or a pattern, and IN is a package.
+replay: bin/replay base-packages ## Repeat a mesh test exactly, with the command that its failure has printed
+	@bin/replay -v -run '^($(or $(RUN),$(STORY)))$$' -schedule '$(SCHEDULE)' -seed '$(SEED)' -same $(or $(SAME),1) $(or $(IN),$(MESHES))
+
+SWEEPTIME ?= 10m
+sweep: bin/replay base-packages ## Try new seeds and schedules for SWEEPTIME or ROUNDS; RUN='.*' runs all mesh tests
+	@bin/replay -run '^($(or $(RUN),$(STORY)))$$' -schedule '$(SCHEDULE)' $(if $(ROUNDS),-rounds $(ROUNDS),-for $(SWEEPTIME)) \
+	  $(or $(IN),$(if $(RUN),$(MESHES),./node/meshtest))
 
 test-web: $(WEB_CHECKED)
 	cd client/web && $(NPM) test --silent

@@ -1,5 +1,5 @@
 // Package seed chooses the seeds of randomized tests. A test that fails prints its seed, and the environment variable
-// ROTUNDA_SEED replays it. A seed determines a test's inputs and faults, but not the order in which goroutines run.
+// ROTUNDA_SEED replays it. A seed determines a test's inputs and faults, but only tools/replay fixes the order of goroutines.
 package seed
 
 import (
@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"rotunda/internal/replay"
 )
 
 // Random returns a new seed, or ROTUNDA_SEED if it is set.
@@ -61,7 +63,7 @@ func requested(t testing.TB) (seed uint64, ok bool) {
 
 func logOnFailure(t testing.TB, seed uint64) {
 	t.Cleanup(func() {
-		if !t.Failed() {
+		if !t.Failed() || replay.Enabled { // tools/replay prints its own command
 			return
 		}
 		env := fmt.Sprint("ROTUNDA_SEED=", seed)
