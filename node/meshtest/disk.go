@@ -47,10 +47,12 @@ func (m *Mesh) StallDisk(n *Node) (resume func()) {
 }
 
 // SetDisk makes the node's disk report free bytes, and makes its trial writes return err.
-func (n *Node) SetDisk(free int64, err error) {
-	n.disk.mu.Lock()
-	defer n.disk.mu.Unlock()
-	n.disk.used, n.disk.err = diskSize-free, err
+func (n *Node) SetDisk(free int64, err error) { n.disk.set(free, err) }
+
+func (d *simulatedDisk) set(free int64, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.used, d.err = diskSize-free, err
 }
 
 // Setup returns the node's configuration and environment, as node.Probes needs them.

@@ -2,6 +2,7 @@ package meshtest
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,6 +30,10 @@ const (
 	unmute  action = "unmute"
 	demote  action = "demote"
 	promote action = "promote"
+
+	consent  action = "consent"
+	withdraw action = "withdraw"
+	ban      action = "ban"
 )
 
 // outcome is what a client knows about a request.
@@ -43,9 +48,12 @@ const (
 // period is a closed interval of virtual time.
 type period struct{ from, to time.Time }
 
-func (p period) String() string {
-	return p.from.Format("04:05.000") + " to " + p.to.Format("04:05.000")
-}
+func (p period) String() string            { return clock(p.from) + " to " + clock(p.to) }
+func (p period) overlaps(q period) bool    { return !p.from.After(q.to) && !q.from.After(p.to) }
+func (p period) contains(t time.Time) bool { return p.overlaps(period{t, t}) }
+
+// clock formats a time as the nodes' logs do.
+func clock(t time.Time) string { return t.UTC().Format("15:04:05.000") }
 
 // request is a request and its outcome.
 type request struct {
@@ -58,18 +66,20 @@ type request struct {
 	err     error
 }
 
-// pastFault is a fault that has ended.
-type pastFault struct {
-	period
-	faultKind
+// session is a listener's session.
+type session struct {
+	user    rotunda.UserID
+	node    rotunda.NodeID
+	packets []rtc.Received
 }
 
-// history records what the clients of one room did and received. It is safe for concurrent use until it is checked.
+// history records the faults, and what the clients of one room did and received. Its mutex must be held for methods that
+// do not take it.
 type history struct {
 	mu       sync.Mutex
 	requests []request
-	faults   []pastFault
-	sessions [][]rtc.Received // without payloads
+	faults   []*fault // in the order of their start, including the operator's commands
+	sessions []*session
 
 	heardHost map[rotunda.NodeID]time.Time // when the listener at each node last heard the host
 }
@@ -81,39 +91,73 @@ func (h *history) addRequest(r request) {
 }
 
 // addSession returns the function that records the packets of a new listening session.
-func (h *history) addSession(at rotunda.NodeID, host rotunda.SSRC) func(rtc.Received) {
+func (h *history) addSession(u rotunda.UserID, at rotunda.NodeID, host rotunda.SSRC) func(rtc.Received) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	i := len(h.sessions)
-	h.sessions = append(h.sessions, nil)
+	s := &session{user: u, node: at}
+	h.sessions = append(h.sessions, s)
 	return func(r rtc.Received) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		for i := range r.Sources.Len() {
-			if r.Sources.At(i) == host {
-				h.heardHost[at] = r.Arrival
-			}
+		if hasSource(r, host) {
+			h.heardHost[at] = r.Arrival
 		}
-		r.Payload = nil
-		h.sessions[i] = append(h.sessions[i], r)
+		r.Payload = bytes.Clone(r.Payload)
+		s.packets = append(s.packets, r)
 	}
 }
 
-// disturbed returns the period in which a fault may have kept a node from the others, if t is in one. If log is set, faults
-// that keep a node only from the log count too.
-func (h *history) disturbed(t time.Time, log bool) (p period, ok bool) {
-	for _, f := range h.faults {
-		if f.connected && !log {
-			continue
-		}
-		f.to = f.to.Add(recoverWithin)
-		if ok && !f.from.After(p.to) { // overlaps the period that was found
-			p.to = f.to
-		} else if !ok && !t.Before(f.from) && !t.After(f.to) {
-			p, ok = f.period, true
+func hasSource(r rtc.Received, ssrc rotunda.SSRC) bool {
+	for i := range r.Sources.Len() {
+		if r.Sources.At(i) == ssrc {
+			return true
 		}
 	}
-	return p, ok
+	return false
+}
+
+// disturbed returns the period in which faults with one of the causes may have had an effect, if it overlaps with the given one.
+// A node cannot recover without the log or its disk, so those faults prolong any other.
+func (h *history) disturbed(during period, by cause) (p period, ok bool) {
+	for _, f := range h.faults {
+		if f.cause&by == 0 {
+			continue
+		}
+		p = f.effect()
+		for _, other := range h.faults {
+			if e := other.effect(); other.cause&(by|logDown|diskFails) != 0 && e.overlaps(p) && e.to.After(p.to) {
+				p.to = e.to
+			}
+		}
+		if p.overlaps(during) {
+			return p, true
+		}
+	}
+	return period{}, false
+}
+
+// isDisturbed is like disturbed, for the time since from. It takes the mutex.
+func (h *history) isDisturbed(from time.Time, by cause) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	_, ok := h.disturbed(period{from, time.Now()}, by)
+	return ok
+}
+
+// enforced returns the time from which an acknowledged restriction must be in effect on every node.
+func (h *history) enforced(r request) time.Time {
+	if d, ok := h.disturbed(period{r.to, r.to.Add(enforceWithin)}, unreachable); ok {
+		return d.to.Add(enforceWithin)
+	}
+	return r.to.Add(enforceWithin)
+}
+
+// latest returns the last time at which a request may take effect.
+func (h *history) latest(r request) time.Time {
+	if d, ok := h.disturbed(r.period, unreachable|logDown); ok && r.outcome == unknown && d.to.After(r.to) {
+		return d.to
+	}
+	return r.to
 }
 
 // silences returns the periods in which no listener may receive a speaker, up to end.
@@ -122,21 +166,13 @@ func (h *history) silences(ssrc rotunda.SSRC, end time.Time) (all []period) {
 		if r.ssrc != ssrc || r.outcome != acknowledged || r.action != mute && r.action != demote {
 			continue
 		}
-		p := period{r.to.Add(enforceWithin), end}
-		for _, t := range []time.Time{r.to, p.from} {
-			if d, ok := h.disturbed(t, false); ok && d.to.After(p.from) {
-				p.from = d.to
-			}
-		}
+		p := period{h.enforced(r), end}
 		for _, lift := range h.requests {
 			lifts := lift.action == promote || lift.action == unmute && r.action == mute
 			if lift.ssrc != ssrc || !lifts || lift.outcome == refused {
 				continue
 			}
-			if d, ok := h.disturbed(lift.to, true); ok && lift.outcome == unknown {
-				lift.to = d.to
-			}
-			if lift.to.After(r.from) && lift.from.Before(p.to) {
+			if h.latest(lift).After(r.from) && lift.from.Before(p.to) {
 				p.to = lift.from
 			}
 		}
@@ -151,14 +187,13 @@ func (h *history) silences(ssrc rotunda.SSRC, end time.Time) (all []period) {
 // while that applied.
 func (h *history) checkSilence(ssrc rotunda.SSRC, end time.Time) (checked int, err error) {
 	for _, p := range h.silences(ssrc, end) {
-		for _, r := range slices.Concat(h.sessions...) {
-			if r.Arrival.Before(p.from) || r.Arrival.After(p.to) {
-				continue
-			}
-			checked++
-			for i := range r.Sources.Len() {
-				if r.Sources.At(i) == ssrc {
-					return checked, fmt.Errorf("speaker %d was heard at %s, and must be silent from %v", ssrc, r.Arrival.Format("04:05.000"), p)
+		for _, s := range h.sessions {
+			for _, r := range s.packets {
+				if !p.contains(r.Arrival) {
+					continue
+				}
+				if checked++; hasSource(r, ssrc) {
+					return checked, fmt.Errorf("speaker %d was heard on %s at %s, and must be silent from %v", ssrc, s.node, clock(r.Arrival), p)
 				}
 			}
 		}
@@ -166,15 +201,36 @@ func (h *history) checkSilence(ssrc rotunda.SSRC, end time.Time) (checked int, e
 	return checked, nil
 }
 
+// checkBan checks that a banned listener has received nothing.
+func (h *history) checkBan(banned rotunda.UserID) error {
+	i := slices.IndexFunc(h.requests, func(r request) bool { return r.action == ban && r.outcome == acknowledged })
+	if i < 0 {
+		return errors.New("the host could not ban the listener")
+	}
+	from := h.enforced(h.requests[i])
+	for _, s := range h.sessions {
+		if n := len(s.packets); s.user == banned && n > 0 && s.packets[n-1].Arrival.After(from) {
+			return fmt.Errorf("the listener who is banned from %s received audio on %s at %s", clock(from), s.node, clock(s.packets[n-1].Arrival))
+		}
+	}
+	return nil
+}
+
+// ordered returns the session's packets in the order of their sequence numbers.
+func (s *session) ordered() []rtc.Received {
+	return slices.SortedStableFunc(slices.Values(s.packets), func(a, b rtc.Received) int { return int(int16(a.Sequence - b.Sequence)) })
+}
+
 // checkOrder checks that no session received a frame twice, and that sequence numbers and timestamps agree on the order.
 func (h *history) checkOrder() error {
-	for i, packets := range h.sessions {
-		packets = slices.Clone(packets)
-		slices.SortStableFunc(packets, func(a, b rtc.Received) int { return int(int16(a.Sequence - b.Sequence)) })
+	for _, s := range h.sessions {
+		packets := s.ordered()
 		for j := 1; j < len(packets); j++ {
-			if a, b := packets[j-1], packets[j]; a.Sequence == b.Sequence || int32(b.Timestamp-a.Timestamp) <= 0 {
-				return fmt.Errorf("session %d received packet %d with timestamp %d at %s, and packet %d with timestamp %d at %s",
-					i, a.Sequence, a.Timestamp, a.Arrival.Format("04:05.000"), b.Sequence, b.Timestamp, b.Arrival.Format("04:05.000"))
+			a, b := packets[j-1], packets[j]
+			lateKeepalive := len(b.Payload) == 1 && b.Timestamp == a.Timestamp && !b.Arrival.Before(a.Arrival) // it only fills its number
+			if a.Sequence == b.Sequence || int32(b.Timestamp-a.Timestamp) <= 0 && !lateKeepalive {
+				return fmt.Errorf("a session on %s received packet %d with timestamp %d at %s, and packet %d with timestamp %d at %s",
+					s.node, a.Sequence, a.Timestamp, clock(a.Arrival), b.Sequence, b.Timestamp, clock(b.Arrival))
 			}
 		}
 	}
@@ -208,7 +264,7 @@ func (h *history) checkLog(entries []eventlog.Entry) (checked int, err error) {
 func (h *history) String() string {
 	var lines []string
 	for _, f := range h.faults {
-		lines = append(lines, fmt.Sprintf("%v fault: %s", f.period, f.name))
+		lines = append(lines, fmt.Sprintf("%v fault: %s %v", f.period, f.name, f.ids()))
 	}
 	for _, r := range h.requests {
 		lines = append(lines, fmt.Sprintf("%v %s %d %q at %s: %s, error %v", r.period, r.action, r.ssrc, r.title, r.node, r.outcome, r.err))

@@ -15,11 +15,10 @@
 // A goroutine that waits for a sync.Mutex stops the bubble's clock. If a test hangs, look in the stack dump for a goroutine
 // that is not "durable". A lock that is held during a call to the log or the network must be a wait.Mutex.
 //
-// A bubble does not fix the order of goroutines, so tests assert bounds and not traces. Call all methods from the test's
-// goroutine. Everything stops when the test ends, and a failed test prints the logs of all nodes.
+// Call all methods from the test's goroutine. Everything stops when the test ends, and a failed test prints the logs of all nodes.
 //
-// A failed test also prints its seed, which ROTUNDA_SEED replays. The seed determines packet loss, room IDs (and so the choice
-// of standbys) and Mesh.Rand. It does not determine keys, guest IDs or the jitter of the nodes' timers.
+// A test's seed determines packet loss, room IDs (and so the choice of standbys) and Mesh.Rand. With tools/replay, a schedule
+// determines everything else, including the order of goroutines. Tests assert bounds and not traces, so that they pass under any schedule.
 //
 // The tests are in the folders audio, access, failover and features. Helpers that several folders need are in this package.
 package meshtest
@@ -40,6 +39,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/internal/network/memnet"
+	"rotunda/internal/replay"
 	"rotunda/internal/seed"
 	"rotunda/node"
 	"rotunda/node/config"
@@ -105,9 +105,10 @@ type machine struct {
 	host      *memnet.Host
 	edge      bool
 	disk      simulatedDisk
-	logAccess gate         // closed while the control log is unreachable
-	timers    gate         // closed while the node is frozen
-	leap      atomic.Int64 // the error of the wall clock, in nanoseconds
+	logAccess gate           // closed while the control log is unreachable
+	timers    gate           // closed while the node is frozen
+	leap      atomic.Int64   // the error of the wall clock, in nanoseconds
+	hardware  replay.Machine // only the random story runs its nodes on it
 }
 
 // Options configure a mesh.

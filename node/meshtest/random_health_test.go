@@ -2,19 +2,23 @@ package meshtest
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"rotunda"
+	"rotunda/internal/problem"
 	"rotunda/node/admin"
 )
 
 const (
-	// harmMax is how long users may be harmed before some node's health must name a problem.
+	// harmMax is how long users may be harmed, or a disk or a clock be wrong, before some node's health must name a problem.
 	harmMax = 30 * time.Second
-	// healthyWithin is how long after the last fault a node may still name a problem.
+	// healthyWithin is how long after the end of its cause a node may still name a problem.
 	healthyWithin = 40 * time.Second
 	// rejoinMax is how long a listener of the test may go without audio between two sessions.
 	rejoinMax = 6 * time.Second
@@ -22,43 +26,122 @@ const (
 	handshakeMax = 3 * time.Second
 )
 
-// problems returns what the health checks of the running nodes report.
-func problems(m *Mesh) (found []string) {
-	for _, n := range m.Nodes() {
-		if !n.Running() {
+// finding is something that a node's health check reports.
+type finding struct {
+	node *storyServer
+	problem.Problem
+}
+
+func (f finding) String() string { return fmt.Sprintf("%s: %s (%s)", f.node.ID, f.Text, f.Kind) }
+
+// blames lists the texts that send an operator to a cause.
+var blames = []struct {
+	text  *regexp.Regexp
+	cause cause
+}{
+	{regexp.MustCompile(`\bclock\b`), clockWrong},
+	{regexp.MustCompile(`\bDNS\b|\bresolve`), dnsFails},
+	{regexp.MustCompile(`\bdisk\b|file system|no space`), diskFails},
+	{regexp.MustCompile(`firewall|open to UDP`), unreachable},
+}
+
+// blamed returns the causes of which one must be present for the finding to be true.
+func (f finding) blamed() (c cause) {
+	for _, b := range blames {
+		if b.text.MatchString(f.Text) {
+			c |= b.cause
+		}
+	}
+	switch {
+	case c != 0:
+		return c
+	case f.Kind == problem.LogUnavailable, f.Kind == problem.LogAtRisk:
+		return unreachable | logDown
+	case f.Kind == problem.Settings:
+		return maintenance | diskFails
+	case f.Kind == problem.Dependency, f.Kind == problem.Maintenance, f.Kind == notReady:
+		return unreachable | logDown | diskFails
+	case slices.Contains([]problem.Kind{problem.Unhealthy, problem.Audio, problem.Isolated, problem.LinkDown, problem.LinkImpaired, problem.Stalled}, f.Kind):
+		return unreachable
+	}
+	return 0
+}
+
+// notReady is the kind of a finding that is not a problem in the node's list.
+const notReady problem.Kind = "not ready"
+
+// findings returns what the health checks of the running nodes report.
+func (s *story) findings() (found []finding) {
+	for _, at := range s.members() {
+		if !at.Node().Running() {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(m.t.Context(), 300*time.Millisecond) // a frozen node does not answer
-		if health, err := admin.Readyz.Call(ctx, n.Admin(), admin.None{}); err != nil || health.Degraded != "" {
-			found = append(found, fmt.Sprintf("%s: %s (%v)", n.ID, health.Degraded, err))
-		}
+		ctx, cancel := context.WithTimeout(s.t.Context(), 300*time.Millisecond) // a paused node does not answer
+		health, err := admin.Readyz.Call(ctx, at.Node().Admin(), admin.None{})
 		cancel()
+		if e, ok := errors.AsType[*admin.Error](err); ok && json.Unmarshal(e.Body, &health) == nil {
+			found = append(found, finding{at, problem.Problem{Kind: notReady, Text: health.Reason}})
+		} else if err != nil {
+			found = append(found, finding{at, problem.Problem{Kind: notReady, Text: err.Error()}})
+		}
+		for _, p := range health.Problems {
+			found = append(found, finding{at, p})
+		}
 	}
 	return found
 }
 
-func wantHealthy(m *Mesh, when string) {
-	for _, problem := range problems(m) {
-		m.t.Errorf("%s, a healthy mesh names a problem at %s", when, problem)
+func (s *story) wantHealthy(when string) {
+	for _, f := range s.findings() {
+		s.t.Errorf("%s: %s, a healthy mesh names a problem at %v", clock(time.Now()), when, f)
 	}
 }
 
-// withoutHost returns how long the listener at a node has not heard the host, who never stops speaking.
-func (c *crowd) withoutHost(n *Node) time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !n.Running() || c.heardHost[n.ID].IsZero() { // real clients would have left a node that is down
-		c.heardHost[n.ID] = time.Now()
+func (s *story) observeFor(length time.Duration) {
+	s.observeUntil(WhenDone(func() { time.Sleep(length) }))
+}
+
+// observeUntil compares the nodes' health with the faults and with what users experience, until done is closed or the test has failed.
+func (s *story) observeUntil(done <-chan struct{}) {
+	for !s.t.Failed() {
+		select {
+		case <-done:
+			return
+		case <-time.After(time.Until(time.Now().Truncate(2 * time.Second).Add(2 * time.Second))):
+		}
+		found := s.findings()
+		s.history.mu.Lock()
+		s.checkUsers(found)
+		s.checkCauses(found)
+		s.history.mu.Unlock()
 	}
-	return time.Since(c.heardHost[n.ID])
+}
+
+// checkUsers checks that listeners hear the host unless nodes are unreachable, and that a node names a problem if they do not.
+func (s *story) checkUsers(found []finding) {
+	now := time.Now()
+	_, excused := s.disturbed(period{now.Add(-rejoinMax), now}, unreachable)
+	for _, at := range s.members() {
+		running := at.Node().Running()
+		if !running && excused || at.isLeaving() || s.heardHost[at.ID].IsZero() { // real clients would have left a node that is down
+			s.heardHost[at.ID] = now
+		}
+		silent := now.Sub(s.heardHost[at.ID])
+		if !excused && silent > rejoinMax {
+			s.t.Errorf("%s: the listener on %s has not heard the host for %v; health: %v", clock(now), at.ID, silent, found)
+		}
+		if harmed := silent >= harmMax || running && s.failingFor(at.ID) >= harmMax; harmed && len(found) > 0 {
+			s.namedAt = now
+		} else if harmed && now.Sub(s.namedAt) > handshakeMax && len(s.members()) > 1 {
+			s.t.Errorf("%s: users on %s are harmed (no audio for %v), and no node names a problem", clock(now), at.ID, silent)
+		}
+	}
 }
 
 // failingFor returns how long all of the host's edits at a node have failed.
-func (c *crowd) failingFor(node rotunda.NodeID) time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (s *story) failingFor(node rotunda.NodeID) time.Duration {
 	since := time.Now()
-	for _, r := range slices.Backward(c.requests) {
+	for _, r := range slices.Backward(s.requests) {
 		if r.node != node || r.action != retitle {
 			continue
 		}
@@ -70,31 +153,37 @@ func (c *crowd) failingFor(node rotunda.NodeID) time.Duration {
 	return time.Since(since)
 }
 
-// observe lets time pass during a fault, or between faults if f is the zero value, and compares the nodes' health with what users experience.
-func (c *crowd) observe(m *Mesh, f faultKind, length time.Duration) {
-	_, recovering := c.disturbed(time.Now(), false)
-	settled := !recovering && !slices.ContainsFunc(m.Nodes(), func(n *Node) bool { return c.withoutHost(n) > rejoinMax/2 })
-	for end := time.Now().Add(length); time.Now().Before(end) && !m.t.Failed(); {
-		time.Sleep(min(2*time.Second, time.Until(end)))
-		now := time.Now().Format("04:05.000")
-		for _, n := range m.Nodes() {
-			silent := c.withoutHost(n)
-			harmed := silent >= harmMax || f.name != "" && n.Running() && c.failingFor(n.ID) >= harmMax
-			if harmed {
-				named := problems(m)
-				m.t.Logf("%s (%s): users at %s are harmed (no audio for %v): %q", now, f.name, n.ID, silent, named)
-				if len(named) > 0 {
-					c.namedAt = time.Now()
-				} else if f.name != "" || time.Since(c.namedAt) > handshakeMax {
-					m.t.Error("no node names a problem")
-				}
-			}
-			if f.connected && settled && silent > rejoinMax {
-				m.t.Errorf("%s (%s): the listener at %s has not heard the host for %v", now, f.name, n.ID, silent)
-			}
-			if f.edgesOnly && settled && !n.edge && strings.Contains(n.AdminGet("/readyz").Body, "isolated") {
-				m.t.Errorf("%s (%s): the core node %s is isolated", now, f.name, n.ID)
-			}
+// checkCauses checks that every finding has the cause that it names, and that a lasting fault of a disk or a clock is named.
+func (s *story) checkCauses(found []finding) {
+	now := time.Now()
+	recent := period{now.Add(recoverWithin - healthyWithin), now}
+	onlyEdges := !slices.ContainsFunc(s.faults, func(f *fault) bool { return f.cause&unreachable != 0 && f.name != killEdges })
+	for _, f := range found {
+		if _, ok := s.disturbed(recent, f.blamed()); !ok || onlyEdges && !f.node.edge && f.Kind == problem.Isolated {
+			s.t.Errorf("%s: no fault explains the health of %v", clock(now), f)
 		}
 	}
+	for _, f := range s.faults {
+		cause := f.cause & (diskFails | clockWrong)
+		if cause == 0 || !f.to.IsZero() || now.Sub(f.from) < harmMax || !s.isVisible(f) {
+			continue
+		}
+		if _, hidden := s.disturbed(period{now.Add(-harmMax), now}, unreachable); hidden {
+			continue
+		}
+		if !slices.ContainsFunc(found, func(n finding) bool {
+			return n.blamed()&cause != 0 && strings.Contains(n.String(), string(f.servers[0].ID))
+		}) {
+			s.t.Errorf("%s: after %v, no node names the fault %q of %v; health: %v", clock(now), now.Sub(f.from), f.name, f.ids(), found)
+		}
+	}
+}
+
+// isVisible reports whether a node can notice a fault. Without NTP, a clock is wrong only in comparison with those of most other nodes.
+func (s *story) isVisible(f *fault) bool {
+	if f.cause&clockWrong == 0 {
+		return true
+	}
+	others := slices.ContainsFunc(s.faults, func(other *fault) bool { return other != f && other.cause&clockWrong != 0 })
+	return !others && len(f.servers) == 1 && (f.servers[0].edge || len(withRole(s.members(), false)) > 2)
 }

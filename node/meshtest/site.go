@@ -29,6 +29,7 @@ type Server struct {
 	*Instance
 	ID      rotunda.NodeID
 	File    string // the operator's configuration file
+	byName  bool   // the other nodes know it by its name, and not by its address
 	current atomic.Pointer[Node]
 	done    chan struct{}
 	err     error // set before done is closed
@@ -56,8 +57,12 @@ func (s *Server) Host() *memnet.Host { return s.host }
 // Source returns where the node's configuration comes from.
 func (s *Server) Source() join.Source {
 	ip := s.host.IP().String()
+	host := ip
+	if s.byName {
+		host = string(s.ID)
+	}
 	return join.Source{File: s.File, Flags: map[string]string{
-		"data": s.Data, "region": string(s.region), "host": ip, "acme.hosts": "", "http.listen": ":8080", "http.url": "http://" + ip + ":8080",
+		"data": s.Data, "region": string(s.region), "host": host, "acme.hosts": "", "http.listen": ":8080", "http.url": "http://" + ip + ":8080",
 	}}
 }
 

@@ -73,7 +73,8 @@ func RandomHabits(r *rand.Rand) Habits {
 type Speaker struct {
 	habits Habits
 	uplink *memnet.Link
-	began  time.Time
+	began  time.Time     // when position 0 is spoken
+	from   time.Duration // the first position that is sent; a multiple of the packet length
 	voice  atomic.Int32
 }
 
@@ -111,7 +112,7 @@ func (s *Speaker) Time(at time.Duration) time.Time {
 // send sends each packet when its audio has been captured, until length is reached or ctx or the session ends.
 func (s *Speaker) send(ctx context.Context, publisher *rtc.Publisher, length time.Duration) error {
 	h, numbers := s.habits, newNumbering(s.habits)
-	for at := time.Duration(0); at < length; at += h.Packet {
+	for at := s.from; at < length; at += h.Packet {
 		due := at + h.Packet
 		if h.Burst > 0 {
 			due = (due + h.Burst - 1).Truncate(h.Burst)
@@ -119,7 +120,7 @@ func (s *Speaker) send(ctx context.Context, publisher *rtc.Publisher, length tim
 		if !wait.Sleep(ctx, time.Until(s.Time(due))) {
 			return nil
 		}
-		v, event := Voice(s.voice.Load()), at == h.At.Truncate(h.Packet)
+		v, event := Voice(s.voice.Load()), at-s.from == h.At.Truncate(h.Packet)
 		if event {
 			s.uplink.Stall(h.Stall)
 		}

@@ -1,0 +1,325 @@
+package meshtest
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/client/api"
+	"rotunda/internal/replay"
+	"rotunda/node/admin"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
+)
+
+const (
+	// powerCutCost is how much of a live recording may be lost before a node fails.
+	powerCutCost = 5 * time.Second
+	// repairWithin is how long after the end of a room a damaged copy may go unnoticed.
+	repairWithin = 3 * time.Minute
+	// resumeWithin is how long after the repair of a disk a recording may stay suspended, including its new announcement.
+	resumeWithin = 32 * time.Second
+	// placedWithin is how far from the time at which it was spoken a recording may place a frame.
+	placedWithin = 3 * time.Second
+)
+
+// frames is a set of a speaker's frames, by their number since the story began.
+type frames map[int]bool
+
+// replayIndex is the part of a recording's index that the story checks.
+type replayIndex struct {
+	Began    time.Time
+	Complete bool
+	Gaps     []struct{ From, Until time.Time }
+	Skips    []struct{ At, Length float64 }
+	Turns    []struct {
+		User        rotunda.UserID
+		From, Until float64
+	}
+}
+
+// timeAt returns the time of day of a position in the recording.
+func (x replayIndex) timeAt(position time.Duration) time.Time {
+	at := x.Began.Add(position)
+	for _, skip := range x.Skips {
+		if skip.At <= position.Seconds() {
+			at = at.Add(time.Duration(skip.Length * float64(time.Second)))
+		}
+	}
+	return at
+}
+
+func (s *story) spokenAt(frame int) time.Time {
+	return s.began.Add(time.Duration(frame) * rotunda.FrameDuration)
+}
+
+// frameNear returns the frame with a symbol that was spoken nearest to a time. A voice repeats after VoiceLength.
+func (s *story) frameNear(symbol int, at time.Time) int {
+	return symbol + symbolCount*int(at.Sub(s.spokenAt(symbol)).Round(VoiceLength)/VoiceLength)
+}
+
+// offsets returns the errors that a node's clock may have had, including none.
+func (s *story) offsets() []time.Duration {
+	all := []time.Duration{0}
+	for _, f := range s.faults {
+		for _, earlier := range all {
+			if !slices.Contains(all, earlier+f.offset) {
+				all = append(all, earlier+f.offset)
+			}
+		}
+	}
+	return all
+}
+
+// decodeSessions finds the frames of each speaker that any listener has heard.
+func (s *story) decodeSessions() {
+	type key struct {
+		payload string
+		cycle   time.Duration
+	}
+	decoded := map[key]bool{} // the listeners receive the same program, so most packets need decoding only once
+	for _, session := range s.sessions {
+		packets := session.ordered()
+		needed := make([]bool, len(packets)+2*matchMin)
+		for i, r := range packets {
+			if k := (key{string(r.Payload), r.Arrival.Sub(s.began) / (VoiceLength / 2)}); !decoded[k] {
+				decoded[k] = true
+				copy(needed[max(0, i-matchMin):], slices.Repeat([]bool{true}, 2*matchMin))
+			}
+		}
+		decoder, err := opus.NewDecoder()
+		s.check(err)
+		var audio []float32
+		var from []int // for each frame of audio, the index of its packet
+		var samples [opus.SamplesMax]float32
+		for i, r := range packets {
+			if !needed[i] {
+				continue
+			}
+			if n, err := decoder.Decode(r.Payload, samples[:]); err == nil {
+				for audio = append(audio, samples[:n]...); len(from)*rotunda.FrameTicks <= len(audio); {
+					from = append(from, i)
+				}
+			}
+		}
+		for _, p := range s.speakers {
+			symbols := p.voice.Hear(audio)
+			packetOf := func(i int) int { return from[symbols[i].At/rotunda.FrameDuration] }
+			for i := 0; i+matchMin <= len(symbols); i++ { // only the middle of a match is certain; its ends may belong to other audio
+				run, r := symbols[i:i+matchMin], packets[packetOf(i+matchMin/2)]
+				consecutive := run[0].Number >= 0 && packetOf(i+matchMin-1)-packetOf(i) <= 2*matchMin
+				for j, symbol := range run {
+					consecutive = consecutive && symbol.Number == run[0].Number+j
+				}
+				if consecutive && hasSource(r, p.ssrc) {
+					p.heard[s.frameNear(run[matchMin/2].Number, r.Arrival.Add(time.Second-VoiceLength/2))] = string(session.node) + " at " + clock(r.Arrival)
+				}
+			}
+		}
+	}
+}
+
+// fetch requests a part of the replay from a node, and repeats the request while the node says that it is unavailable.
+func (s *story) fetch(at *storyServer, path string) (status int, body []byte) {
+	s.AwaitEvery(time.Second, string(at.ID)+" serves "+path, func() bool {
+		res, err := s.host.At(at.Node()).Send(s.t.Context(), http.MethodGet, api.RoomPath(s.room, path), nil, "")
+		if status = StatusOf(err); err == nil {
+			defer res.Body.Close()
+			status = res.StatusCode
+			body, err = io.ReadAll(res.Body)
+		}
+		if err != nil {
+			s.logger().Info("story: no replay", "node", at.ID, "path", path, "error", err)
+		}
+		return err == nil || status == http.StatusNotFound
+	})
+	return status, body
+}
+
+// download returns the replay's index, and the frames in the track of each speaker.
+func (s *story) download(at *storyServer) (x replayIndex, tracks []frames) {
+	if status, body := s.fetch(at, "/recording"); status == http.StatusOK {
+		s.check(json.Unmarshal(body, &x))
+	}
+	offsets := s.offsets()
+	for _, p := range s.speakers {
+		track := frames{}
+		if status, body := s.fetch(at, "/recording/tracks/"+p.ID()); status == http.StatusOK {
+			if p.symbols == nil || !bytes.Equal(body, p.track) {
+				audio, err := opus.DecodeFile(bytes.NewReader(body), 1000*pcm.Rate)
+				s.check(err)
+				p.track, p.symbols = body, p.voice.Hear(audio)
+			}
+			for _, symbol := range p.symbols {
+				for _, offset := range offsets {
+					spoken := x.timeAt(symbol.At).Add(-offset)
+					if frame := s.frameNear(symbol.Number, spoken); symbol.Number >= 0 && s.spokenAt(frame).Sub(spoken).Abs() < placedWithin {
+						track[frame] = true
+					}
+				}
+			}
+		}
+		tracks = append(tracks, track)
+	}
+	return x, tracks
+}
+
+// consentOf returns since when a speaker has certainly consented, and until when they have certainly not. Either may be zero.
+func (s *story) consentOf(p *storySpeaker) (since, notUntil time.Time) {
+	var withdrawn time.Time
+	for _, r := range s.requests {
+		if r.ssrc == p.ssrc && r.action == withdraw && r.outcome != refused {
+			if withdrawn = later(withdrawn, s.latest(r)); r.outcome == acknowledged {
+				notUntil = r.from
+			}
+		}
+	}
+	first := time.Now()
+	for _, r := range slices.Backward(s.requests) {
+		if r.ssrc != p.ssrc || r.action != consent || r.outcome == refused {
+			continue
+		}
+		if s.latest(r).After(notUntil) {
+			first = r.from
+		}
+		if r.outcome == acknowledged && r.from.After(withdrawn) {
+			since = later(r.to, s.recordedFrom)
+		}
+	}
+	return since, later(notUntil, first)
+}
+
+// checkReplay checks that the replay has every frame that a listener heard from a consenting speaker, or names the gap. It
+// must have nothing that was spoken without consent (invariant 6).
+func (s *story) checkReplay() {
+	for _, p := range s.speakers {
+		p.heard = map[int]string{}
+	}
+	s.decodeSessions()
+	x, tracks := s.download(s.anyServer(s.random))
+	if x.Complete != (len(x.Gaps) == 0) && !x.Began.IsZero() {
+		s.t.Errorf("the replay has complete: %t and the gaps %v", x.Complete, x.Gaps)
+	}
+	for i, p := range s.speakers {
+		since, notUntil := s.consentOf(p)
+		var unnamed, needless, forbidden Numbers
+		for _, frame := range slices.Sorted(maps.Keys(p.heard)) {
+			switch at := s.spokenAt(frame); {
+			case tracks[i][frame] || since.IsZero() || at.Before(since.Add(enforceWithin)):
+			case tracks[i][frame-1] && tracks[i][frame+1]: // a track drops single frames of a sender whose clock is fast
+			case !s.isNamed(x, at):
+				unnamed = append(unnamed, frame)
+			case !s.mayBeLost(at):
+				needless = append(needless, frame)
+			}
+		}
+		for _, frame := range slices.Sorted(maps.Keys(tracks[i])) {
+			if s.spokenAt(frame).Before(notUntil.Add(-stallMax)) && tracks[i][frame-1] && tracks[i][frame+1] && len(s.offsets()) == 1 {
+				forbidden = append(forbidden, frame)
+			}
+		}
+		s.wantNone(p, "were heard, but are neither in the replay nor in its gaps", unnamed, x)
+		s.wantNone(p, "are lost, although no fault explains that", needless, x)
+		s.wantNone(p, "are in the replay without consent", forbidden, x)
+		s.t.Logf("%s: %d frames were heard, and %d are in the replay", p.name, len(p.heard), len(tracks[i]))
+		p.recorded = tracks[i]
+	}
+	if len(s.host.heard) == 0 {
+		s.t.Error("no listener has heard the host")
+	}
+}
+
+func (s *story) wantNone(p *storySpeaker, what string, frames Numbers, x replayIndex) {
+	var periods []period
+	for _, run := range frames.Runs() {
+		periods = append(periods, period{s.spokenAt(run[0]), s.spokenAt(run[0] + len(run))})
+	}
+	if len(frames) > 0 {
+		s.t.Errorf("%d frames of %s (%d) %s: %v, the first on %s\nthe replay began at %s, with gaps %v and skips %v",
+			len(frames), p.name, p.ssrc, what, periods[:min(len(periods), 8)], p.heard[frames[0]], clock(x.Began), x.Gaps, x.Skips)
+	}
+}
+
+// isNamed reports whether a gap of the replay covers a time. The gap may be in the time of a wrong clock.
+func (s *story) isNamed(x replayIndex, at time.Time) bool {
+	const delayMax = 500 * time.Millisecond // a node knows only when a frame arrived
+	for _, offset := range s.offsets() {
+		for _, gap := range x.Gaps {
+			if (period{gap.From.Add(-delayMax), gap.Until.Add(delayMax)}).contains(at.Add(offset).Round(0)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mayBeLost reports whether a fault may have cost the recording a frame that was spoken at a time.
+func (s *story) mayBeLost(at time.Time) bool {
+	if _, ok := s.disturbed(period{at, at.Add(powerCutCost)}, unreachable|diskFails); ok {
+		return true
+	}
+	return slices.ContainsFunc(s.faults, func(f *fault) bool {
+		_, restarted := s.disturbed(f.effect(), unreachable)
+		switch {
+		case f.cause&diskFails != 0:
+			return period{f.from, f.to.Add(resumeWithin)}.contains(at)
+		case f.cause&clockWrong != 0: // a node that starts with a clock that was set back records over earlier audio
+			return restarted && at.Before(f.effect().to)
+		}
+		return f.cause&fileLost != 0 && at.Before(f.from.Add(time.Minute)) // the rest of a segment follows its damage
+	})
+}
+
+// checkReplaySurvives cuts the power of all machines, or damages a copy and later loses the others. A finished replay loses nothing.
+func (s *story) checkReplaySurvives() {
+	var holders []*storyServer
+	for _, r := range CallAdmin(withRole(s.members(), false)[0].Node(), admin.Recordings, admin.None{}) {
+		if r.Room == s.room {
+			holders = slices.DeleteFunc(s.members(), func(at *storyServer) bool { return !slices.Contains(r.Nodes, at.ID) })
+		}
+	}
+	f := &fault{faultKind: faultKind{name: powerCut, cause: unreachable}, servers: s.members()}
+	if len(holders) > 1 && s.random.IntN(2) == 0 {
+		s.random.Shuffle(len(holders), func(i, j int) { holders[i], holders[j] = holders[j], holders[i] })
+		f.name, f.servers = holders[0].files.damage(s.random, "recordings/"+string(s.room)), holders[1:]
+		s.record(f)()
+		s.fetch(holders[0], "/recording")
+		time.Sleep(repairWithin)
+		defer f.kill()()
+	} else if replay.Enabled {
+		s.record(f)()
+		f.kill()()
+		holders = withRole(s.members(), false)
+		s.Await("all nodes are ready", func() bool {
+			return !slices.ContainsFunc(holders, func(at *storyServer) bool { return !at.Node().Ready() })
+		})
+	} else {
+		return
+	}
+	s.rebuildReplay(holders[0])
+	x, tracks := s.download(holders[0])
+	for i, p := range s.speakers {
+		var lost Numbers
+		for _, frame := range slices.Sorted(maps.Keys(p.recorded)) {
+			if !tracks[i][frame] && p.heard[frame] != "" && !(tracks[i][frame-1] && tracks[i][frame+1]) {
+				lost = append(lost, frame)
+			}
+		}
+		s.wantNone(p, fmt.Sprintf("have left the finished replay after the fault %q", f.name), lost, x)
+	}
+}
+
+// rebuildReplay makes the host cut a second before the recording, so that no cached file hides what the segments have lost.
+func (s *story) rebuildReplay(at *storyServer) {
+	ctx, cancel := context.WithTimeout(s.t.Context(), WaitMax)
+	defer cancel()
+	cut := map[string]time.Time{"from": s.began, "until": s.began.Add(500 * time.Millisecond)}
+	s.check(s.host.At(at.Node()).Call(ctx, http.MethodPatch, api.RoomPath(s.room, "/recording"), map[string]any{"addCuts": []any{cut}}, nil))
+}
