@@ -117,7 +117,7 @@ func hasSource(r rtc.Received, ssrc rotunda.SSRC) bool {
 }
 
 // disturbed returns the period in which faults with one of the causes may have had an effect, if it overlaps with the given one.
-// A node cannot recover without the log or its disk, so those faults prolong any other.
+// A node cannot recover without the log or its disk, so those faults prolong any other. A new address also needs DNS.
 func (h *history) disturbed(during period, by cause) (p period, ok bool) {
 	for _, f := range h.faults {
 		if f.cause&by == 0 {
@@ -125,7 +125,7 @@ func (h *history) disturbed(during period, by cause) (p period, ok bool) {
 		}
 		p = f.effect()
 		for _, other := range h.faults {
-			if e := other.effect(); other.cause&(by|logDown|diskFails) != 0 && e.overlaps(p) && e.to.After(p.to) {
+			if e := other.effect(); other.cause&(by|logDown|diskFails|f.cause&dnsFails) != 0 && e.overlaps(p) && e.to.After(p.to) {
 				p.to = e.to
 			}
 		}

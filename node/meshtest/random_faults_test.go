@@ -135,8 +135,12 @@ var faultKinds = []faultKind{
 		f.oneOrAll(r)
 		return f.each(func(at *storyServer) func() { return at.host.SilenceDNS() })
 	}},
-	{"DNS changes", dnsFails, 2, false, func(s *story, _ *rand.Rand, f *fault) func() {
+	{"DNS is wrong", dnsFails, 2, false, func(s *story, _ *rand.Rand, f *fault) func() {
 		return s.net.Misdirect(string(f.take(1)[0].ID), netip.AddrFrom4([4]byte{198, 51, 100, 254}))
+	}},
+	{"new address", unreachable | dnsFails, 2, false, func(s *story, _ *rand.Rand, f *fault) func() {
+		defer s.Renumber(f.take(1)[0])
+		return f.kill()
 	}},
 
 	{"stop the log", logDown, 1, false, func(s *story, _ *rand.Rand, _ *fault) func() { return s.StopLog() }},
@@ -164,13 +168,13 @@ func (s *story) startFaults(g *group) {
 		if f.from = time.Now().Add(between(s.random, 0, faultsBeginWithin)); i == 0 {
 			f.length = harmMax + 6*time.Second
 		}
-		if f.cause&(dnsFails|clockWrong) == 0 {
+		if !f.mayLast() {
 			last = later(last, f.from.Add(f.length))
 		}
 		planned = append(planned, f)
 	}
 	for _, f := range planned {
-		if f.cause&(dnsFails|clockWrong) != 0 && s.random.IntN(2) == 0 {
+		if f.mayLast() && s.random.IntN(2) == 0 {
 			f.length = max(f.length, last.Sub(f.from)+startMax+recoverWithin+2*rejoinMax)
 		}
 		g.start(func(ctx context.Context, r *rand.Rand) {
@@ -180,6 +184,8 @@ func (s *story) startFaults(g *group) {
 		})
 	}
 }
+
+func (k faultKind) mayLast() bool { return k.cause == dnsFails || k.cause == clockWrong }
 
 // inject runs a fault from its start to its end, and records it.
 func (s *story) inject(ctx context.Context, r *rand.Rand, f *fault) {

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// harmMax is how long users may be harmed, or a disk or a clock be wrong, before some node's health must name a problem.
+	// harmMax is how long users may be harmed, or a disk, a clock or DNS be wrong, before some node's health must name a problem.
 	harmMax = 30 * time.Second
 	// healthyWithin is how long after the end of its cause a node may still name a problem.
 	healthyWithin = 40 * time.Second
@@ -113,8 +113,23 @@ func (s *story) observeUntil(done <-chan struct{}) {
 		s.history.mu.Lock()
 		s.checkUsers(found)
 		s.checkCauses(found)
+		unrecorded := s.cannotRecord()
 		s.history.mu.Unlock()
+		if !unrecorded {
+			continue
+		}
+		if v, err := s.host.At(s.servers[0].Node()).Room(s.t.Context(), s.room); err == nil && v.Recording.On {
+			s.t.Errorf("%s: the room says that it is recorded, although the only disk fails", clock(time.Now()))
+		}
 	}
+}
+
+// cannotRecord reports whether the disk of the only core node has refused writes for harmMax, while the host could speak.
+func (s *story) cannotRecord() bool {
+	_, interrupted := s.disturbed(period{time.Now().Add(-harmMax), time.Now()}, unreachable)
+	return !interrupted && len(withRole(s.servers, false)) == 1 && slices.ContainsFunc(s.faults, func(f *fault) bool {
+		return f.exact && f.cause&diskFails != 0 && f.servers[0] == s.servers[0] && f.to.IsZero() && time.Since(f.from) > harmMax
+	})
 }
 
 // checkUsers checks that listeners hear the host unless nodes are unreachable, and that a node names a problem if they do not.
@@ -153,7 +168,7 @@ func (s *story) failingFor(node rotunda.NodeID) time.Duration {
 	return time.Since(since)
 }
 
-// checkCauses checks that every finding has the cause that it names, and that a lasting fault of a disk or a clock is named.
+// checkCauses checks that every finding has the cause that it names, and that a lasting fault of a disk, a clock or DNS is named.
 func (s *story) checkCauses(found []finding) {
 	now := time.Now()
 	recent := period{now.Add(recoverWithin - healthyWithin), now}
@@ -164,7 +179,7 @@ func (s *story) checkCauses(found []finding) {
 		}
 	}
 	for _, f := range s.faults {
-		cause := f.cause & (diskFails | clockWrong)
+		cause := f.cause & (diskFails | clockWrong | dnsFails)
 		if cause == 0 || !f.to.IsZero() || now.Sub(f.from) < harmMax || !s.isVisible(f) {
 			continue
 		}

@@ -56,7 +56,8 @@ func (s *Server) Host() *memnet.Host { return s.host }
 
 // Source returns where the node's configuration comes from.
 func (s *Server) Source() join.Source {
-	ip := s.host.IP().String()
+	addresses, _ := s.host.InterfaceAddrs() // never fails; the IPv4 address is the last, and Renumber changes it
+	ip := addresses[len(addresses)-1].String()
 	host := ip
 	if s.byName {
 		host = string(s.ID)
