@@ -123,3 +123,28 @@ func TestDeadlineOutlastsAStepOfTheClock(t *testing.T) {
 		})
 	}
 }
+
+// A node that loads a room after the clocks have stepped cannot tell how long the host has been gone.
+func TestLateFollowerLeavesADeadlineAlone(t *testing.T) {
+	bubble(t, func(t *testing.T, log *faulty) {
+		var offset atomic.Int64
+		now := func() time.Time { return time.Now().Round(0).Add(time.Duration(offset.Load())) }
+		home, late := startWith(t, Config{Log: log, Node: "n1", Now: now}), startWith(t, Config{Log: log, Node: "n2", Now: now})
+		id, _, err := home.Create(t.Context(), ada, room.Create{Title: "Live", Node: "n1"})
+		for _, cmd := range []room.Command{room.Present{User: ada.User, Node: "n1"}, room.Absent{User: ada.User, Node: "n1"}} {
+			if err == nil {
+				_, err = home.Do(t.Context(), id, room.Actor{System: true}, cmd)
+			}
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		offset.Store(int64(time.Minute))
+		late.get(id)
+		time.Sleep(2 * (dueLate + dueSpread))
+		if held := late.get(id).HeldSince; !held.IsZero() {
+			t.Errorf("the room gave up on its host at %v, before the hold had passed", held)
+		}
+	})
+}

@@ -33,6 +33,8 @@ type followers struct {
 	available   bool        // the last probe succeeded
 	probeErr    error       // the error of the last probe
 	auditing    bool        // an audit is running
+	clock       clockAnchor // of the mesh's time since its last step
+	stepped     time.Time   // local time at which that step was noticed; zero if there was none
 }
 
 func newFollowers(c *Control) *followers {

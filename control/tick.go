@@ -23,6 +23,8 @@ const (
 	dueAgain = time.Second
 	// stepMin is the least difference between a room's clock and the mesh's that the delay of an event does not explain.
 	stepMin = 3 * time.Second
+	// stepWait is how long after a step a node leaves a live room's deadline to the nodes that have seen it being set.
+	stepWait = time.Minute
 	// dueMax limits concurrent Tick commands.
 	dueMax = 16
 	// visitEvery is how often a node checks the deadline of a room that it does not follow, or sooner if it knows the
@@ -38,6 +40,9 @@ func (m *maintenance) runDeadlines(ctx context.Context, g *errgroup.Group) error
 	tick := time.NewTicker(dueEvery)
 	defer tick.Stop()
 	places := make(chan struct{}, dueMax)
+	m.followers.mu.Lock()
+	m.followers.noteStep(m.cfg.Now())
+	m.followers.mu.Unlock()
 	for {
 		var look <-chan time.Time // never, as long as no room is followed
 		if m.followers.follows() {
@@ -73,21 +78,38 @@ func (fs *followers) follows() bool {
 	return len(fs.rooms) > 0
 }
 
-// clockAnchor ties the time of the event that set a room's deadline to this node's monotonic clock.
+// clockAnchor ties a time of day to this node's monotonic clock.
 type clockAnchor struct{ logged, applied time.Time }
 
-// timeOfDeadline returns the time by the clock that set the deadline of a live room, and whether the mesh's time has stepped since.
-// Otherwise it returns now. The caller holds followers.mu.
-func (f *follower) timeOfDeadline(now time.Time) (at time.Time, stepped bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if at = f.anchor.logged.Round(0).Add(time.Since(f.anchor.applied)); f.anchor.applied.IsZero() || f.state.Phase != room.Live {
-		return now, false
-	}
-	if now.Sub(at).Abs() < stepMin {
+// read returns the time by the anchored clock, and whether the mesh's time, now, has stepped away from it.
+func (a clockAnchor) read(now time.Time) (at time.Time, stepped bool) {
+	if at = a.logged.Round(0).Add(time.Since(a.applied)); now.Sub(at).Abs() < stepMin {
 		return now, false
 	}
 	return at, true
+}
+
+// noteStep notices a step of the mesh's time. The caller holds fs.mu.
+func (fs *followers) noteStep(now time.Time) {
+	if _, stepped := fs.clock.read(now); stepped && !fs.clock.applied.IsZero() {
+		fs.stepped = time.Now()
+	}
+	fs.clock = clockAnchor{now, time.Now()}
+}
+
+// timeOfDeadline returns the time by the clock that set the deadline of a live room, and whether the mesh's time has stepped since.
+// It returns the zero time if a recent step makes that unknown. The caller holds fs.mu.
+func (fs *followers) timeOfDeadline(f *follower, now time.Time) (at time.Time, stepped bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch {
+	case f.state.Phase != room.Live:
+	case !f.anchor.applied.IsZero():
+		return f.anchor.read(now)
+	case !fs.stepped.IsZero() && time.Since(fs.stepped) < stepWait:
+		return time.Time{}, true
+	}
+	return now, false
 }
 
 type dueRoom struct {
@@ -106,7 +128,7 @@ func (fs *followers) due() []dueRoom {
 	}
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	if !fs.available {
+	if fs.noteStep(now); !fs.available {
 		return nil
 	}
 	var out []dueRoom
@@ -124,7 +146,7 @@ func (fs *followers) due() []dueRoom {
 			}
 			at = at.Add(dueLate + fs.c.share(id, dueSpread))
 		}
-		if now, stepped := f.timeOfDeadline(now); !now.Before(at) {
+		if now, stepped := fs.timeOfDeadline(f, now); !now.Before(at) {
 			due := dueRoom{room: id}
 			if stepped {
 				due.tick.Due = f.dueAt
