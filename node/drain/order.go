@@ -22,6 +22,9 @@ const (
 	TerminateTimeout = 20 * time.Second
 	// orderLife is the greatest age of an order from another node. It allows for clock skew, and prevents replays.
 	orderLife = 2 * time.Minute
+	// aheadMax is how far in the future a node that has just started accepts an order. If the clocks were set back, the order may be for
+	// the previous process.
+	aheadMax = 2 * time.Second
 )
 
 // ErrRefused means that a node's state does not allow a drain.
@@ -138,7 +141,7 @@ func (d *Drainer) receive(by peerauth.Peer, o Order) {
 	case o.Node != d.cfg.Node:
 	case age > time.Since(d.began):
 		// The order is for the previous process, and the mesh has repeated it. Unlike the time of the start, the uptime is right after a clock is corrected.
-	case age.Abs() > orderLife:
+	case age.Abs() > orderLife, age < -aheadMax && time.Since(d.began) < orderLife:
 		d.cfg.Logger.Warn("ignoring a drain order: it is too old, or the nodes' clocks differ", "by", by.ID, "age", age)
 	default:
 		d.cfg.Logger.Info("drain order received", "by", by.ID, "until", o.Until)
