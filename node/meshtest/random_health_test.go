@@ -57,6 +57,8 @@ func (f finding) blamed() (c cause) {
 		return c
 	case f.Kind == problem.LogUnavailable, f.Kind == problem.LogAtRisk:
 		return unreachable | logDown
+	case f.Kind == problem.Gossip && strings.Contains(f.Text, "if the address has changed"):
+		return dnsFails
 	case f.Kind == problem.Settings:
 		return maintenance | diskFails
 	case f.Kind == problem.Dependency, f.Kind == problem.Maintenance, f.Kind == notReady:

@@ -308,7 +308,11 @@ func (s *story) checkReplaySurvives() {
 	for i, p := range s.speakers {
 		var lost Numbers
 		for _, frame := range slices.Sorted(maps.Keys(p.recorded)) {
-			if !tracks[i][frame] && p.heard[frame] != "" && !(tracks[i][frame-1] && tracks[i][frame+1]) {
+			cut := slices.ContainsFunc(s.offsets(), func(offset time.Duration) bool { // a wrong clock may have placed audio there
+				return s.spokenAt(frame).Add(offset).Sub(s.began).Abs() < time.Second
+			})
+			// A decoder fades in after the cut, so the first frame of the recording may be inaudible.
+			if !cut && p.recorded[frame-1] && !tracks[i][frame] && p.heard[frame] != "" && !(tracks[i][frame-1] && tracks[i][frame+1]) {
 				lost = append(lost, frame)
 			}
 		}
@@ -316,7 +320,7 @@ func (s *story) checkReplaySurvives() {
 	}
 }
 
-// rebuildReplay makes the host cut a second before the recording, so that no cached file hides what the segments have lost.
+// rebuildReplay makes the host cut half a second before the recording, so that no cached file hides what the segments have lost.
 func (s *story) rebuildReplay(at *storyServer) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), WaitMax)
 	defer cancel()
