@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -28,6 +29,7 @@ type diagnosis struct {
 	rejected, moved string
 	firstAnswer     time.Time // since the last incoming packet or stream
 	unreached       bool
+	misled          bool // see Gossip.Misled
 }
 
 func (d *diagnosis) set(field *string, text string) (changed bool) {
@@ -103,6 +105,11 @@ func (g *Gossip) checkAddress(ctx context.Context, local bool) string {
 	defer cancel()
 	switch now, err := network.Resolve(ctx, g.cfg.Network, g.cfg.Advertise); {
 	case err == nil && !slices.Contains(now, g.address):
+		g.diagnosis.mu.Lock()
+		g.diagnosis.misled = !local && slices.ContainsFunc(now, func(a netip.AddrPort) bool {
+			return !a.Addr().IsLoopback() && slices.Contains(own, a.Addr())
+		})
+		g.diagnosis.mu.Unlock()
 		return fmt.Sprintf("this node's address has changed from %s to %s: restart the node to announce it", g.address.Addr(), now[0].Addr())
 	case err == nil && network.IsHostnameAlias(g.address.Addr()) && g.cfg.Advertise != g.address.String():
 		return fmt.Sprintf("other machines cannot reach this node, because its name resolves only to %s: create a DNS record for it", g.address.Addr())
@@ -110,6 +117,14 @@ func (g *Gossip) checkAddress(ctx context.Context, local bool) string {
 		return fmt.Sprintf("this machine no longer has the address %s: %s", g.address.Addr(), changeHost)
 	}
 	return ""
+}
+
+// Misled reports whether this node started with an address that its machine did not have, and its name now resolves to one that it has.
+// That happens if DNS was wrong or down when the node started at a new address. Only a restart announces the right one.
+func (g *Gossip) Misled() bool {
+	g.diagnosis.mu.Lock()
+	defer g.diagnosis.mu.Unlock()
+	return g.diagnosis.misled
 }
 
 // report sets a field of g.diagnosis, and logs a new problem.

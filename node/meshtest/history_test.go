@@ -12,6 +12,7 @@ import (
 	"rotunda"
 	"rotunda/client/rtc"
 	"rotunda/control/eventlog"
+	"rotunda/node/drain"
 )
 
 const (
@@ -125,7 +126,11 @@ func (h *history) disturbed(during period, by cause) (p period, ok bool) {
 		}
 		p = f.effect()
 		for _, other := range h.faults {
-			if e := other.effect(); other.cause&(by|logDown|diskFails|f.cause&dnsFails) != 0 && e.overlaps(p) && e.to.After(p.to) {
+			e := other.effect()
+			if f.cause&dnsFails != 0 && f.cause&unreachable != 0 && other.cause == dnsFails {
+				e.to = e.to.Add(drain.TerminateTimeout + startMax) // the node restarts when DNS is right again
+			}
+			if other.cause&(by|logDown|diskFails|f.cause&dnsFails) != 0 && e.overlaps(p) && e.to.After(p.to) {
 				p.to = e.to
 			}
 		}

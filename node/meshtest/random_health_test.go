@@ -57,7 +57,7 @@ func (f finding) blamed() (c cause) {
 		return c
 	case f.Kind == problem.LogUnavailable, f.Kind == problem.LogAtRisk:
 		return unreachable | logDown
-	case f.Kind == problem.Gossip && strings.Contains(f.Text, "if the address has changed"):
+	case f.Kind == problem.Gossip && strings.Contains(f.Text, "address has changed"):
 		return dnsFails
 	case f.Kind == problem.Settings:
 		return maintenance | diskFails

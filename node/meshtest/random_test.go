@@ -93,10 +93,10 @@ func (s *story) run() {
 	commands := s.startOperator(trouble)
 	s.observeUntil(WhenDone(trouble.running.Wait))
 	s.observeUntil(WhenDone(func() { s.repeatFailed(commands) }))
-	healthy := time.Now().Add(healthyWithin)
 	for s.isDisturbed(time.Now(), anyCause) && !s.t.Failed() {
 		s.observeFor(time.Second)
 	}
+	healthy := time.Now().Add(healthyWithin - recoverWithin)
 	s.observeUntil(WhenDone(moderating.stop))
 	s.restrictAll()
 	s.observeFor(3 * time.Second)
