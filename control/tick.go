@@ -23,7 +23,7 @@ const (
 	dueAgain = time.Second
 	// stepMin is the least difference between a room's clock and the mesh's that the delay of an event does not explain.
 	stepMin = 3 * time.Second
-	// stepWait is how long after a step a node leaves a live room's deadline to the nodes that have seen it being set.
+	// For stepWait after a step, only a node that saw a live room's deadline being set acts on it.
 	stepWait = time.Minute
 	// dueMax limits concurrent Tick commands.
 	dueMax = 16

@@ -44,7 +44,7 @@ func (s *story) openQuietRoom(g *group) {
 func (s *story) checkHold(ctx context.Context, id rotunda.RoomID, host rotunda.UserID) {
 	state, log := room.New(id), s.Log()
 	var position eventlog.Position
-	var away time.Time // since when the log says that the host is away; zero while the host is present or replaced
+	var away time.Time // when the log recorded the absence of the host; zero while the host is present or replaced
 	for wait.Sleep(ctx, PollEvery) {
 		entries, end, err := log.Read(context.WithoutCancel(ctx), id, position, 1000)
 		if position = end; err != nil {

@@ -7,7 +7,7 @@ import (
 	"rotunda"
 )
 
-// holdings is what the holders of a room and the bucket have reported.
+// holdings contains the reports of a room's holders and of the bucket.
 type holdings struct {
 	reachable   map[rotunda.NodeID]listing
 	unreachable []rotunda.NodeID // may include bucketHolder

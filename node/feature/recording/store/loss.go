@@ -72,7 +72,7 @@ func joinLosses(lists ...[]loss) []loss {
 	}
 }
 
-// unsavedLosses is what a room's state file does not have yet, possibly because the disk fails. readState adds it.
+// unsavedLosses holds the losses that a room's state file lacks, possibly because the disk fails. readState adds them.
 type unsavedLosses struct {
 	losses  []loss
 	damaged bool // state.Covers is void
