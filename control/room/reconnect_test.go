@@ -66,6 +66,14 @@ func TestReconnectWithoutTheLog(t *testing.T) {
 	}
 }
 
+// Only core nodes record, so a recorded room must know that its host has reconnected to an edge.
+func TestReconnectToAnEdge(t *testing.T) {
+	s := after(t, "ada create Talk", "ada publish n1").state
+	if fold(s, s.Adopt(offline(t, s, "ada", Publish{Node: "e1", Edge: true}))); !s.Edges.Has("e1") {
+		t.Errorf("edges = %v, want e1", s.Edges.Nodes)
+	}
+}
+
 func TestReconnectAfterRemoval(t *testing.T) {
 	s := after(t, "ada create Talk", "sue+speaker claim", "sue publish n1").state
 	decisions := offline(t, s, "sue", Publish{Node: "n2"})
