@@ -41,6 +41,8 @@ type reading struct {
 	Horizon
 }
 
+func byTime(a, b reading) int { return a.Time.Compare(b.Time) }
+
 // Clock remembers the wall clock and the settings over the last day of a node's uptime.
 type Clock struct {
 	cfg     Config
@@ -80,8 +82,11 @@ func (c *Clock) Resync() {
 	if n := len(c.earlier); n > 0 {
 		last := c.earlier[n-1]
 		c.before, c.latest.Uptime = last.Uptime, last.Uptime+c.latest.Uptime
+		newest := slices.MaxFunc(c.earlier, byTime)
 		if gap := c.latest.Time.Sub(last.Time); gap > downtimeMax {
 			c.addLeap(gap)
+		} else if back := c.latest.Time.Sub(newest.Time); back <= -leapMin { // its correction must not count as a leap ahead
+			c.addLeap(back)
 		}
 	}
 	c.readings = append(slices.Clone(c.earlier), c.latest)
@@ -112,7 +117,7 @@ func (c *Clock) Horizon() Horizon {
 func (c *Clock) Stamp(now time.Time) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if earliest := slices.MinFunc(c.readings, func(a, b reading) int { return a.Time.Compare(b.Time) }).Time; earliest.Sub(now) >= leapMin {
+	if earliest := slices.MinFunc(c.readings, byTime).Time; earliest.Sub(now) >= leapMin {
 		return earliest
 	}
 	return now

@@ -69,6 +69,12 @@ func TestGrace(t *testing.T) {
 			m.setError(0)
 			m.Resync()
 		}},
+		"a start with a clock that is behind": {left: never, story: func(m *machine) {
+			m.stop()
+			m.setError(-2 * time.Hour)
+			m.start(period)
+			m.setError(0)
+		}},
 		"a damaged file": {left: Grace, story: func(m *machine) {
 			m.restart(day)
 			time.Sleep(20 * time.Hour)
