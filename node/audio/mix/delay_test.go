@@ -23,6 +23,7 @@ type reader struct {
 	dtx             bool
 	speaks          func(index int) bool
 	stallAt, stalls time.Duration
+	joinsAt         time.Duration
 }
 
 func silent(int) bool { return false }
@@ -66,8 +67,10 @@ func runReaders(frames int, readers []reader, out func(at time.Duration, f *rotu
 		NewEncoder: func(int, int) (mix.Encoder, error) { return deaf{}, nil },
 	}, rotunda.FrameWriterFunc(func(f *rotunda.Frame) { out(now.Sub(start), f) }))
 	for _, r := range readers {
-		m.Add(r.ssrc)
-		all = append(all, r.arrivals(frames)...)
+		if r.joinsAt == 0 {
+			m.Add(r.ssrc)
+		}
+		all = append(all, slices.DeleteFunc(r.arrivals(frames), func(a arrival) bool { return a.at < r.joinsAt })...)
 	}
 	slices.SortStableFunc(all, func(a, b arrival) int { return int(a.at - b.at) })
 	next := func() time.Time {
@@ -83,7 +86,9 @@ func runReaders(frames int, readers []reader, out func(at time.Duration, f *rotu
 			}
 			m.Tick(now)
 		}
-		now = start.Add(a.at)
+		if now = start.Add(a.at); !m.Has(a.ssrc) {
+			m.Add(a.ssrc)
+		}
 		m.Push(now, a.ssrc, &a.frame)
 	}
 }
@@ -98,6 +103,21 @@ func mixerDelays(frames int, readers ...reader) map[int]time.Duration {
 		}
 	})
 	return delays
+}
+
+// Music has no pause in which a delay could end. The listeners have recovered from its stall long before the second speaker joins.
+func TestJoinAfterAStallDoesNotStallTheProgram(t *testing.T) {
+	always := func(int) bool { return true }
+	for name, speaks := range map[string]func(int) bool{"silent": silent, "speaking": always} {
+		var last time.Duration
+		music := reader{ssrc: 1, speaks: always, stallAt: time.Second, stalls: 2 * time.Second}
+		runReaders(1000, []reader{music, {ssrc: 2, speaks: speaks, joinsAt: 10 * time.Second}}, func(at time.Duration, _ *rotunda.Frame) {
+			if last > 5*time.Second && at-last > 3*rotunda.FrameDuration {
+				t.Errorf("with a %s guest, the program stalls for %v at %v", name, at-last, last)
+			}
+			last = at
+		})
+	}
 }
 
 // Listeners size their jitter buffers by all packets, so those of a pause must be as punctual as speech.

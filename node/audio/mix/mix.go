@@ -112,6 +112,9 @@ func (m *Mixer) addSpeaker(ssrc rotunda.SSRC, interpreter bool) bool {
 	if len(m.speakers) >= SpeakersMax {
 		return false
 	}
+	if len(m.speakers) == 1 && !m.zero.IsZero() { // a Replay has no clock
+		m.catchUpClock()
+	}
 	i, _ := m.find(ssrc)
 	m.speakers = slices.Insert(m.speakers, i, newSpeaker(ssrc, interpreter))
 	m.scratch = make([]*speaker, len(m.speakers))

@@ -90,6 +90,25 @@ func (m *Mixer) setClock(now time.Time) {
 	m.now = now.Sub(m.zero)
 }
 
+// catchUpClock moves the clock forward to the program. After a stall, the frames of a lone speaker leave at once, and so the program is ahead
+// of the clock until that speaker pauses. Pacing it for a second speaker would stall it by as much again.
+func (m *Mixer) catchUpClock() {
+	ahead := m.cursor - 1 - slots(m.now)
+	lead := time.Duration(ahead) * slotTime
+	if lead <= jitterMax {
+		return
+	}
+	m.zero, m.now, m.sent, m.held.since = m.zero.Add(-lead), m.now+lead, m.sent+lead, m.held.since+lead
+	m.wake, m.waiting = m.now, never
+	for _, s := range m.speakers {
+		p := &s.path
+		p.arrived, p.since, s.delay = p.arrived+lead, p.since+lead, max(0, s.delay-ahead)
+		for i := range p.least {
+			p.least[i], p.most[i] = p.least[i]+lead, p.most[i]+lead
+		}
+	}
+}
+
 // waitUntil reports whether a time is in the future, and makes pump run again at that time.
 func (m *Mixer) waitUntil(at time.Duration) bool {
 	if m.now < at {
