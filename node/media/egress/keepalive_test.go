@@ -25,3 +25,21 @@ func TestKeepaliveThatOvertakesItsFrame(t *testing.T) {
 		t.Errorf("sent the sequence numbers and timestamps %v, want %v", got, want)
 	}
 }
+
+// The same holds for a keepalive that is itself late.
+func TestLateKeepaliveThatOvertakesItsFrame(t *testing.T) {
+	speech, empty := []byte{0xf8, 1, 2}, []byte{0xf8}
+	program := NewProgram(100, 0)
+	var got []int
+	for _, f := range []rotunda.Frame{
+		{Seq: 1, Timestamp: 0, Payload: speech}, {Seq: 4, Timestamp: 1920, Payload: speech},
+		{Seq: 3, Timestamp: 960, Payload: empty}, {Seq: 2, Timestamp: 960, Payload: speech},
+	} {
+		if p, drop := program.Frame(time.Unix(1, 0), 1, &f); drop == None {
+			got = append(got, int(p.Sequence))
+		}
+	}
+	if want := []int{100, 103, 101}; !slices.Equal(got, want) {
+		t.Errorf("sent the sequence numbers %v, want %v", got, want)
+	}
+}

@@ -140,7 +140,9 @@ func (r *rewriter) behind(p Packet, f *rotunda.Frame, back int64) (Packet, Drop)
 	if r.seen&bit != 0 {
 		return Packet{}, Duplicate
 	}
-	r.seen |= bit
+	if r.seen |= bit; f.IsKeepalive(f.Timestamp) && r.seen&(bit<<1) == 0 { // it may have overtaken the frame with its timestamp
+		return Packet{}, Keepalive
+	}
 	back -= int64(bits.OnesCount64(r.unsent & (bit - 1)))
 	p.Sequence, p.Timestamp = r.seq-uint16(back), f.Timestamp+r.shift
 	return p, None
