@@ -58,7 +58,6 @@ type home struct {
 	ignoreOverload bool                         // see Config.IgnoreOverload
 
 	timeline *timeline
-	start    recordingStart // guarded by server.mu
 
 	reporting wait.Mutex // serializes talk time reports
 

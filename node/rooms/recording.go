@@ -48,6 +48,8 @@ func (r *server) record() {
 	if recorder == nil {
 		return
 	}
+	now := time.Now()
+	from := r.recordingStart.update(s.Recording.Since.Add(RecordAfter), r.cfg.Mesh.Correct(now), r.timeline.at(now)) // also before this node records
 	homes := slices.Collect(maps.Keys(r.leaving))
 	if r.home != nil {
 		homes = append(homes, r.home)
@@ -63,7 +65,7 @@ func (r *server) record() {
 	}
 	sink := recorder.Record(r.timeline.at, s)
 	for _, h := range homes {
-		h.record(&recordingTarget{sink, s.Recording.Since.Add(RecordAfter)})
+		h.record(&recordingTarget{sink, from})
 	}
 	recorder.Observe(s)
 }
@@ -74,12 +76,8 @@ type recordingTarget struct {
 	from time.Time // audio before this time is not recorded
 }
 
-// record starts or updates the recording, and takes ownership of t. A nil t stops it. The caller holds server.mu.
+// record starts or updates the recording. A nil t stops it. The caller holds server.mu.
 func (h *home) record(t *recordingTarget) {
-	if t != nil {
-		now := time.Now()
-		t.from = h.start.update(t.from, h.mesh.Correct(now), h.timeline.at(now))
-	}
 	if h.recordTarget.Swap(t) == nil && t == nil {
 		return
 	}

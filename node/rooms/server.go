@@ -56,6 +56,7 @@ type server struct {
 	backoff        failover.HandoverBackoff // backoff between handovers caused by overload
 	reportingEpoch bool                     // reportEpoch is running
 	unrecorded     unrecordedSpeech
+	recordingStart recordingStart
 	unmixed        bool                         // listeners receive the speakers' own streams
 	askedToMove    []rotunda.UserID             // users on stage who were asked to move during this isolation
 	hadMic         map[rotunda.UserID]time.Time // when each recent speaker lost their microphone session; zero while they have one
