@@ -43,6 +43,9 @@ type run struct{ first, last probedPacket }
 type hole struct {
 	Period
 	before, after probedPacket
+	// handover is set if the hole is short and within a session, and no segment has packets on both sides. Its frames were then lost
+	// between two holders, and not on the speaker's uplink.
+	handover bool
 }
 
 // skipped returns the number of frames that one session has lost in the hole, or 0 if the hole is not within a session.
@@ -92,13 +95,14 @@ func holesOf(runs []run) (holes []hole) {
 }
 
 // reversals returns the periods that a speaker's sessions occupy twice, because a node has started with a clock that was set back.
-// A replay can play only one of the two. lead is how long such a node waits before it records.
+// A replay can play only one of the two. Each period includes the outage, whose length is unknown.
+// lead is how long such a node waits before it records.
 func reversals(runs []run, lead time.Duration) (all []Period) {
 	var end int64 // of the earlier sessions
 	runs = joinRuns(runs)
 	for i, r := range runs {
 		if i > 0 && r.first.epoch != runs[i-1].first.epoch && r.first.epoch != segment.Backfill && end-r.first.origin > gapMin.Microseconds() {
-			all = append(all, Period{r.first.origin - lead.Microseconds(), end})
+			all = append(all, Period{r.first.origin - lead.Microseconds(), end + reconnectMax.Microseconds()})
 		}
 		end = max(end, r.last.origin+frameMicros)
 	}
@@ -123,11 +127,11 @@ func (l loss) gapOf(h hole, ended time.Time) Period {
 				g.Until = min(g.Until, end)
 			}
 		}
-		if h.skipped() <= gapFramesMin && g.Until-g.From <= gapFramesMin*frameMicros && h.after.origin != 0 {
+		if !h.handover && h.skipped() <= gapFramesMin && g.Until-g.From <= gapFramesMin*frameMicros && h.after.origin != 0 {
 			return Period{}
 		}
 	default:
-		if inner := h.From > l.From && h.Until < l.Until; inner && h.skipped() <= skipMax {
+		if inner := h.From > l.From && h.Until < l.Until; inner && !h.handover && h.skipped() <= skipMax {
 			return Period{}
 		}
 	}
@@ -142,7 +146,7 @@ func recoveryGap(r room.Recovery, since time.Time, h hole) Period {
 		return Period{g.From, min(g.Until, at)}
 	}
 	if h.skipped() > 0 {
-		if h.skipped() <= gapFramesMin || h.From > at || h.Until <= split || g.Until-g.From <= gapFramesMin*frameMicros {
+		if short := h.skipped() <= gapFramesMin || g.Until-g.From <= gapFramesMin*frameMicros; short && !h.handover || h.From > at || h.Until <= split {
 			return Period{}
 		}
 		return g
@@ -174,12 +178,13 @@ type voice struct {
 type gapFinder struct {
 	room   Room
 	runs   map[voice][]run
+	spans  map[voice][]run // the first and the last packet of each segment
 	unread map[voice]map[int]segment.Source // by index in the sources
 }
 
 // findGaps returns a gapFinder, and changes the sources so that it sees the packets that are read from them.
 func findGaps(room Room, sources []segment.Source) *gapFinder {
-	f := &gapFinder{room: room, runs: map[voice][]run{}, unread: map[voice]map[int]segment.Source{}}
+	f := &gapFinder{room: room, runs: map[voice][]run{}, spans: map[voice][]run{}, unread: map[voice]map[int]segment.Source{}}
 	for i, s := range sources {
 		if s.SSRC == premixSSRC {
 			continue
@@ -193,7 +198,9 @@ func findGaps(room Room, sources []segment.Source) *gapFinder {
 				seen := probedPacket{p.Origin, s.Epoch, p.Seq}
 				runs[i] = run{seen, seen}
 			}
-			f.runs[v] = append(f.runs[v], joinRuns(runs)...)
+			if runs = joinRuns(runs); len(runs) > 0 {
+				f.runs[v], f.spans[v] = append(f.runs[v], runs...), append(f.spans[v], run{runs[0].first, runs[len(runs)-1].last})
+			}
 			return packets, err
 		}
 		if f.unread[v] == nil {
@@ -210,7 +217,12 @@ func (f *gapFinder) holes(v voice) []hole {
 		_, _ = f.unread[v][i].Read() // a failure marks the file as incomplete
 	}
 	f.runs[v] = joinRuns(f.runs[v])
-	return holesOf(slices.Clone(f.runs[v]))
+	holes := holesOf(slices.Clone(f.runs[v]))
+	for i, h := range holes {
+		spanned := func(r run) bool { return r.first.epoch == h.before.epoch && r.first.seq <= h.before.seq && r.last.seq >= h.after.seq }
+		holes[i].handover = h.skipped() > 0 && h.Until-h.From < gapMin.Microseconds() && !slices.ContainsFunc(f.spans[v], spanned)
+	}
+	return holes
 }
 
 // gaps returns the gaps of the floor or of a channel, in order and without overlaps. The log's recoveries and the holders' losses say
@@ -234,8 +246,8 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 		}
 	}
 	for _, r := range f.room.Recoveries {
-		if r.Suspended { // clocks may differ between the two events
-			all = append(all, Period{min(r.Since.UnixMicro(), r.At.UnixMicro()), r.At.Add(f.room.RecordAfter).UnixMicro()})
+		if r.Suspended {
+			all = append(all, f.suspension(r))
 		}
 		for _, ssrc := range r.Speakers {
 			if !f.room.Speakers[ssrc] {
@@ -251,6 +263,24 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 		}
 	}
 	return f.room.editGaps(all)
+}
+
+// suspension returns the period in which the recording was suspended. If the clock was set back meanwhile, the log's second event is
+// too early, and the period lasts until the next packet of any speaker.
+func (f *gapFinder) suspension(r room.Recovery) Period {
+	p := Period{r.Since.UnixMicro(), r.At.Add(f.room.RecordAfter).UnixMicro()}
+	if !r.At.Before(r.Since) {
+		return p
+	}
+	p.Until = max(p.From, f.room.EndedAt.UnixMicro())
+	for v := range f.unread {
+		for _, h := range f.holes(v) {
+			if h.contains(r.Since.Add(recoveryLead).UnixMicro()) && h.after.origin != 0 && (h.Until < p.Until || p.Until == p.From) {
+				p.Until = h.Until
+			}
+		}
+	}
+	return p
 }
 
 // editGaps applies the trim points and cuts to the periods, and merges those that overlap.

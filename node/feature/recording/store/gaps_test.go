@@ -66,6 +66,7 @@ func periodsOf(gaps []Gap) (all []Period) {
 
 // One holder reports a loss in the frames 100 to 300, and the room ends at frame 1000.
 func TestGapsOfALoss(t *testing.T) {
+	const sameSegment = 99 // instead of an epoch
 	type stored struct {
 		epoch      rotunda.Epoch
 		first, end int
@@ -76,7 +77,9 @@ func TestGapsOfALoss(t *testing.T) {
 		want []Period
 	}{
 		"another holder has it":          {lost, []stored{{1, 0, 200}, {1, 150, 500}}, nil},
-		"that holder lost two packets":   {lost, []stored{{1, 0, 200}, {1, 202, 500}}, nil},
+		"that holder lost two packets":   {lost, []stored{{1, 0, 200}, {sameSegment, 202, 500}}, nil},
+		"two packets between holders":    {lost, []stored{{1, 0, 200}, {1, 202, 500}}, []Period{frames(200, 202)}},
+		"a holder took over too late":    {interrupted, []stored{{1, 0, 200}, {1, 202, 500}}, []Period{frames(200, 202)}},
 		"that holder lacks a second":     {lost, []stored{{1, 0, 200}, {1, 250, 500}}, []Period{frames(200, 250)}},
 		"its last frame is missing":      {lost, []stored{{1, 0, 299}, {1, 300, 500}}, []Period{frames(299, 300)}},
 		"nothing remains":                {lost, nil, []Period{frames(100, 300)}},
@@ -91,6 +94,10 @@ func TestGapsOfALoss(t *testing.T) {
 		var sources []segment.Source
 		for _, r := range c.runs {
 			var packets []segment.Packet
+			if last := len(sources) - 1; r.epoch == sameSegment {
+				packets, _ = sources[last].Read()
+				r.epoch, sources = sources[last].Epoch, sources[:last]
+			}
 			for n := r.first; n < r.end; n++ {
 				packets = append(packets, segment.Packet{Seq: rotunda.Seq(n + 1), Origin: frames(n, n).From})
 			}
@@ -141,8 +148,12 @@ func TestGapsThatNoRecorderNotices(t *testing.T) {
 		"the same, but heard unmixed":   {[]segment.Source{session(1, 1, 0, 100), session(1, 106, 105, 300)}, []room.Recovery{unmixed}, []Period{frames(100, 105)}},
 		"a whole session heard unmixed": {nil, []room.Recovery{unmixed}, []Period{frames(90, 200)}},
 		"a speaker changes nodes":       {[]segment.Source{session(1, 1, 0, 500), session(2, 1, 450, 900)}, nil, nil},
+		"a suspension in which the clock is set back": {
+			[]segment.Source{session(1, 1, 0, 100), session(1, 901, 900, 1000)},
+			[]room.Recovery{{Since: time.UnixMicro(frames(100, 100).From), At: began.Add(-time.Hour), Suspended: true}}, []Period{frames(100, 900)},
+		},
 		"a restart with an earlier time": {
-			[]segment.Source{session(1, 1, 0, 1000), session(2, 1, 400, 1200)}, nil, []Period{frames(300, 1000)},
+			[]segment.Source{session(1, 1, 0, 1000), session(2, 1, 400, 1200)}, nil, []Period{frames(300, 1000+int(reconnectMax/rotunda.FrameDuration))},
 		},
 	} {
 		finder := findGaps(Room{Speakers: map[rotunda.SSRC]bool{1: true}, Recoveries: c.recoveries, RecordAfter: 2 * time.Second}, c.sources)

@@ -13,8 +13,8 @@ import (
 // If the disk cannot take a room's audio and the room may be stored in the bucket, its segments overflow: they stay in memory
 // until they are uploaded.
 const (
-	// overflowDuration replaces segmentDuration, because a crash loses the segments in memory.
-	overflowDuration = 10 * time.Second
+	// overflowDuration replaces segmentDuration, because a crash loses the segments in memory. Their upload takes the place of a sync.
+	overflowDuration = syncEvery
 	// overflowWaitMax is how long a segment may wait for its upload before the recording is reported as failed.
 	overflowWaitMax = time.Minute
 )
