@@ -229,7 +229,8 @@ func EncodeTone(hertz int) (packets [][]byte, level uint8, err error) {
 // Listener is a WHEP session. It decodes and records every packet, and its Want methods check the packets that have
 // arrived since the previous check.
 type Listener struct {
-	user *User
+	user   *User
+	player *rtc.Player
 
 	mu      sync.Mutex     // guards what follows
 	pending []rtc.Received // not decoded yet, because many listeners are never checked
@@ -254,7 +255,7 @@ func (u *User) Listen(id rotunda.RoomID) *Listener {
 	decoder, err := opus.NewDecoder()
 	m.check(err)
 	l := &Listener{user: u, decoder: decoder}
-	u.Play(id, "?pin", l.receive)
+	l.player = u.Play(id, "?pin", l.receive)
 	m.Await(u.name+" receives audio", func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()

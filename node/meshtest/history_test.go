@@ -274,6 +274,14 @@ func (h *history) String() string {
 	for _, r := range h.requests {
 		lines = append(lines, fmt.Sprintf("%v %s %d %q at %s: %s, error %v", r.period, r.action, r.ssrc, r.title, r.node, r.outcome, r.err))
 	}
+	for _, s := range h.sessions {
+		packets := s.ordered()
+		for i := 1; i < len(packets); i++ {
+			if a, b := packets[i-1], packets[i]; rotunda.DurationOf(int32(b.Timestamp-a.Timestamp)) > 3*rotunda.FrameDuration && b.Sources.Len() > 0 {
+				lines = append(lines, fmt.Sprintf("%v silence at %s, %d ticks", period{a.Arrival, b.Arrival}, s.node, b.Timestamp-a.Timestamp))
+			}
+		}
+	}
 	slices.Sort(lines)
 	return strings.Join(lines, "\n")
 }

@@ -17,7 +17,7 @@ import (
 const deadlineSlack = 3 * time.Second
 
 // openQuietRoom starts a room without audio, whose host keeps dropping out. A speaker must stand in after the room's hold, and not earlier.
-func (s *story) openQuietRoom(g *group) {
+func (s *story) openQuietRoom(g *group) (end func()) {
 	host, heir := s.users["absent"].At(s.anyServer(s.random).Node()), s.users["heir"].At(s.anyServer(s.random).Node())
 	id := host.CreateRoom()
 	heir.JoinStage(id, host)
@@ -38,6 +38,7 @@ func (s *story) openQuietRoom(g *group) {
 		}
 	})
 	g.start(func(ctx context.Context, _ *rand.Rand) { s.checkHold(ctx, id, host.User) })
+	return func() { s.endRoom(id, host, heir) }
 }
 
 // checkHold reads a room's log as it grows, and times the host's absences with a clock that is right.

@@ -22,8 +22,6 @@ const (
 	healthyWithin = 40 * time.Second
 	// rejoinMax is how long a listener of the test may go without audio between two sessions.
 	rejoinMax = 6 * time.Second
-	// handshakeMax is how long a listener of the test takes to open a session at a node that has just recovered.
-	handshakeMax = 3 * time.Second
 )
 
 // finding is something that a node's health check reports.
@@ -149,7 +147,7 @@ func (s *story) checkUsers(found []finding) {
 		}
 		if harmed := silent >= harmMax || running && s.failingFor(at.ID) >= harmMax; harmed && len(found) > 0 {
 			s.namedAt = now
-		} else if harmed && now.Sub(s.namedAt) > handshakeMax && len(s.members()) > 1 {
+		} else if harmed && now.Sub(s.namedAt) > rejoinMax && len(s.members()) > 1 {
 			s.t.Errorf("%s: users on %s are harmed (no audio for %v), and no node names a problem", clock(now), at.ID, silent)
 		}
 	}

@@ -128,8 +128,12 @@ func (s *story) decodeSessions() {
 
 // fetch requests a part of the replay from a node, and repeats the request while the node says that it is unavailable.
 func (s *story) fetch(at *storyServer, path string) (status int, body []byte) {
+	return s.fetchAs(s.host.User, at, api.RoomPath(s.room, path))
+}
+
+func (s *story) fetchAs(u *User, at *storyServer, path string) (status int, body []byte) {
 	s.AwaitEvery(time.Second, string(at.ID)+" serves "+path, func() bool {
-		res, err := s.host.At(at.Node()).Send(s.t.Context(), http.MethodGet, api.RoomPath(s.room, path), nil, "")
+		res, err := u.At(at.Node()).Send(s.t.Context(), http.MethodGet, path, nil, "")
 		if status = StatusOf(err); err == nil {
 			defer res.Body.Close()
 			status = res.StatusCode
@@ -213,7 +217,7 @@ func (s *story) checkReplay() {
 		for _, frame := range slices.Sorted(maps.Keys(p.heard)) {
 			switch at := s.spokenAt(frame); {
 			case tracks[i][frame] || since.IsZero() || at.Before(since.Add(enforceWithin)):
-			case tracks[i][frame-1] && tracks[i][frame+1]: // a track drops single frames of a sender whose clock is fast
+			case tracks[i][frame-1] && tracks[i][frame+1] && s.mayBeRealigned(p, at):
 			case !s.isNamed(x, at):
 				unnamed = append(unnamed, frame)
 			case !s.mayBeLost(at):
@@ -260,18 +264,28 @@ func (s *story) isNamed(x replayIndex, at time.Time) bool {
 	return false
 }
 
+// mayBeRealigned reports whether a speaker's track may drop a single frame to stay in time. A guest's clock may be fast, and an outage
+// or a step of a clock shifts the times of everything that follows.
+func (s *story) mayBeRealigned(p *storySpeaker, at time.Time) bool {
+	_, shifted := s.disturbed(period{s.began, at.Add(time.Second)}, unreachable|clockWrong)
+	return p != s.host || shifted
+}
+
 // mayBeLost reports whether a fault may have cost the recording a frame that was spoken at a time.
 func (s *story) mayBeLost(at time.Time) bool {
 	if _, ok := s.disturbed(period{at, at.Add(powerCutCost)}, unreachable|diskFails); ok {
 		return true
 	}
 	return slices.ContainsFunc(s.faults, func(f *fault) bool {
-		_, restarted := s.disturbed(f.effect(), unreachable)
 		switch {
 		case f.cause&diskFails != 0:
 			return period{f.from, f.to.Add(resumeWithin)}.contains(at)
-		case f.cause&clockWrong != 0: // a node that starts with a clock that was set back records over earlier audio
-			return restarted && at.Before(f.effect().to)
+		case f.cause&clockWrong != 0: // a node that starts with an earlier time than it had records over its audio
+			return slices.ContainsFunc(s.faults, func(outage *fault) bool {
+				ahead := f.offset > 0 && outage.effect().to.After(f.from) // a room's timeline keeps its lead until the restart
+				restarted := outage.cause&unreachable != 0 && (ahead || outage.effect().overlaps(f.effect()))
+				return restarted && at.Before(later(f.effect().to, outage.effect().to).Add(max(0, f.offset)))
+			})
 		}
 		return f.cause&fileLost != 0 && at.Before(f.from.Add(time.Minute)) // the rest of a segment follows its damage
 	})

@@ -54,7 +54,10 @@ func startStory(t *testing.T, seed uint64) *story {
 	shape := shapes[seed%uint64(len(shapes))]
 	s := &story{Mesh: newMesh(t, Options{DualStack: true, Seed: &seed}, shape.cores[0]), random: rand.New(rand.NewPCG(seed, 0)), users: map[string]*User{}}
 	s.heardHost = map[rotunda.NodeID]time.Time{}
-	names := []string{"host", "speaker1", "speaker2", "banned", "absent", "heir"}
+	names := []string{"host", "speaker1", "speaker2", "banned", "absent", "heir", "owner", "guest", "other"}
+	for i := range storyBots {
+		names = append(names, fmt.Sprint("bot", i))
+	}
 	for i, region := range slices.Concat(shape.cores, shape.edges) {
 		edge := i >= len(shape.cores)
 		at := &storyServer{Server: s.AddServer(rotunda.NodeID(fmt.Sprint(map[bool]string{false: "core-", true: "edge-"}[edge], i)), region)}

@@ -16,6 +16,7 @@ import (
 	"rotunda"
 	"rotunda/client/api"
 	"rotunda/control/eventlog"
+	"rotunda/control/room"
 	"rotunda/internal/replay"
 	"rotunda/internal/seed"
 	"rotunda/node/rooms"
@@ -84,7 +85,8 @@ func (s *story) run() {
 	}()
 	hosting, crowd, moderating := s.newGroup(), s.newGroup(), s.newGroup()
 	s.openRoom(hosting, crowd, moderating)
-	s.openQuietRoom(crowd)
+	endQuietRoom := s.openQuietRoom(crowd)
+	checkSideRoom := s.openSideRoom()
 	s.observeFor(between(s.random, 3*time.Second, 8*time.Second))
 	s.wantHealthy("before the first fault")
 
@@ -105,12 +107,15 @@ func (s *story) run() {
 	}
 	crowd.stop()
 	s.checkHistory()
+	endQuietRoom()
+	checkSideRoom()
 	s.checkRecovered()
 	hosting.stop()
 	s.host.At(s.anyServer(s.random).Node()).EndRoom(s.room)
 	s.checkReplay()
 	time.Sleep(time.Until(healthy))
 	s.wantHealthy("after the last fault")
+	s.checkReleased()
 	if !s.t.Failed() {
 		s.checkReplaySurvives()
 	}
@@ -147,6 +152,15 @@ func (s *story) openRoom(hosting, crowd, moderating *group) {
 	s.banned = s.users["banned"]
 	crowd.start(func(ctx context.Context, r *rand.Rand) { s.listen(ctx, r, s.banned, s.anyServer(r)) })
 	moderating.start(s.banLater)
+}
+
+// endRoom ends a room whose host is one of the users, unless it has ended because they have left.
+func (s *story) endRoom(id rotunda.RoomID, users ...*User) {
+	s.Await("the room has ended", func() bool {
+		u := pick(s.random, users).At(s.anyServer(s.random).Node())
+		v, err := u.Room(s.t.Context(), id)
+		return err == nil && v.State == room.Ended || u.Call(s.t.Context(), http.MethodPost, api.RoomPath(id, "/end"), nil, nil) == nil
+	})
 }
 
 // restrictAll gives every history a restriction to check, also if the random ones were brief or failed.
@@ -193,8 +207,10 @@ func (s *story) checkRecovered() {
 		l.take() // while a node's two paths start, a frame can overtake the first one and pass before the session exists
 	}
 	time.Sleep(5 * time.Second)
+	s.checkTraffic()
 	for _, l := range listeners {
 		l.WantNoLoss()
+		hangUp(s.t.Context(), l.player.Close)
 	}
 	states := map[string][]rotunda.NodeID{}
 	for _, at := range s.members() {
@@ -207,6 +223,36 @@ func (s *story) checkRecovered() {
 	}
 	if len(states) > 1 {
 		s.t.Errorf("the nodes disagree: %v", states)
+	}
+}
+
+// checkTraffic checks invariant 3: a region receives at most two copies of a stream.
+func (s *story) checkTraffic() {
+	copies := map[string]int{}
+	for _, at := range s.members() {
+		for _, c := range at.Node().Parts().Mesh.Trace(s.room) {
+			for _, way := range c.Ways {
+				if from := slices.IndexFunc(s.servers, func(o *storyServer) bool { return o.ID == way.Path[0] }); s.servers[from].region != at.region {
+					copies[fmt.Sprintf("%s in %s", c.Stream, at.region)]++
+				}
+			}
+		}
+	}
+	for stream, n := range copies {
+		if n > 2 {
+			s.t.Errorf("%s: %d copies of %s arrive from other regions, want at most 2", clock(time.Now()), n, stream)
+		}
+	}
+}
+
+// checkReleased checks invariant 5. After the last client has left, no session or subscription remains.
+func (s *story) checkReleased() {
+	for _, at := range s.members() {
+		for _, series := range []string{"listeners", "speakers", `cascade_subscriptions{direction="in"}`, `cascade_subscriptions{direction="out"}`} {
+			if n := at.Node().Metric("rotunda_" + series); n != 0 {
+				s.t.Errorf("%s: %s has %v %s after the last client has left", clock(time.Now()), at.ID, n, series)
+			}
+		}
 	}
 }
 
