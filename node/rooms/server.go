@@ -217,7 +217,6 @@ func (r *server) reconcile() {
 	r.suspendDropped()
 	r.unmixed = r.side().Unmixed(desiredRoom(r.state))
 	view := r.view()
-	r.trackUnmixed(view)
 	r.dropBackstageStreams(view)
 	r.silence(view)
 	local := desired.Local{Node: r.cfg.Node, Taken: r.takeoverEpoch}
@@ -242,6 +241,8 @@ func (r *server) reconcile() {
 	}
 	lingering := r.lingering(view)
 	local.Lingers = len(lingering) > 0
+	r.unrecorded.lingers = local.Lingers
+	r.trackUnmixed(view)
 	d := desired.Of(view, local)
 
 	for user, gate := range d.Mics {

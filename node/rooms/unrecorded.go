@@ -24,6 +24,7 @@ const (
 type unrecordedSpeech struct {
 	since   map[rotunda.UserID]time.Time // on the room's timeline
 	waiting int                          // reports
+	lingers bool                         // listeners hear the speakers' own streams until the program arrives
 }
 
 // trackUnmixed starts and ends the periods of unrecorded speech. The caller holds r.mu.
@@ -34,7 +35,8 @@ func (r *server) trackUnmixed(view desired.Room) {
 	}
 	now, audible := r.timeline.at(time.Now()), map[rotunda.UserID]time.Time{}
 	for _, s := range view.Speakers {
-		if view.Unmixed && view.Live && r.state.Recording.On && s.Node == r.cfg.Node && !s.Muted {
+		_, open := u.since[s.User]
+		if (view.Unmixed || open && u.lingers) && view.Live && r.state.Recording.On && s.Node == r.cfg.Node && !s.Muted {
 			audible[s.User] = now
 		}
 	}
