@@ -43,10 +43,11 @@ type run struct{ first, last probedPacket }
 type hole struct {
 	Period
 	before, after probedPacket
-	// handover is set if the hole is short and within a session, and no segment has packets on both sides. Its frames were then lost
-	// between two holders, and not on the speaker's uplink.
-	handover bool
+	unspanned     bool // the hole is within a session, and no segment has packets on both sides
 }
+
+// isHandover reports whether a few frames were lost between two holders, and not on the speaker's uplink. A longer hole may be a mute.
+func (h hole) isHandover() bool { return h.unspanned && h.Until-h.From < gapMin.Microseconds() }
 
 // skipped returns the number of frames that one session has lost in the hole, or 0 if the hole is not within a session.
 func (h hole) skipped() int64 {
@@ -127,11 +128,11 @@ func (l loss) gapOf(h hole, ended time.Time) Period {
 				g.Until = min(g.Until, end)
 			}
 		}
-		if !h.handover && h.skipped() <= gapFramesMin && g.Until-g.From <= gapFramesMin*frameMicros && h.after.origin != 0 {
+		if !h.isHandover() && h.skipped() <= gapFramesMin && g.Until-g.From <= gapFramesMin*frameMicros && h.after.origin != 0 {
 			return Period{}
 		}
 	default:
-		if inner := h.From > l.From && h.Until < l.Until; inner && !h.handover && h.skipped() <= skipMax {
+		if inner := h.From > l.From && h.Until < l.Until; inner && !h.isHandover() && h.skipped() <= skipMax {
 			return Period{}
 		}
 	}
@@ -146,7 +147,7 @@ func recoveryGap(r room.Recovery, since time.Time, h hole) Period {
 		return Period{g.From, min(g.Until, at)}
 	}
 	if h.skipped() > 0 {
-		if short := h.skipped() <= gapFramesMin || g.Until-g.From <= gapFramesMin*frameMicros; short && !h.handover || h.From > at || h.Until <= split {
+		if short := h.skipped() <= gapFramesMin || g.Until-g.From <= gapFramesMin*frameMicros; short && !h.isHandover() || h.From > at || h.Until <= split {
 			return Period{}
 		}
 		return g
@@ -176,10 +177,11 @@ type voice struct {
 
 // gapFinder finds the gaps of a recording while its segments are read. It is not safe for concurrent use.
 type gapFinder struct {
-	room   Room
-	runs   map[voice][]run
-	spans  map[voice][]run // the first and the last packet of each segment
-	unread map[voice]map[int]segment.Source // by index in the sources
+	room       Room
+	holderLost bool // a holder was removed from the mesh before its audio was copied
+	runs       map[voice][]run
+	spans      map[voice][]run                  // the first and the last packet of each segment
+	unread     map[voice]map[int]segment.Source // by index in the sources
 }
 
 // findGaps returns a gapFinder, and changes the sources so that it sees the packets that are read from them.
@@ -219,8 +221,10 @@ func (f *gapFinder) holes(v voice) []hole {
 	f.runs[v] = joinRuns(f.runs[v])
 	holes := holesOf(slices.Clone(f.runs[v]))
 	for i, h := range holes {
-		spanned := func(r run) bool { return r.first.epoch == h.before.epoch && r.first.seq <= h.before.seq && r.last.seq >= h.after.seq }
-		holes[i].handover = h.skipped() > 0 && h.Until-h.From < gapMin.Microseconds() && !slices.ContainsFunc(f.spans[v], spanned)
+		spanned := func(r run) bool {
+			return r.first.epoch == h.before.epoch && r.first.seq <= h.before.seq && r.last.seq >= h.after.seq
+		}
+		holes[i].unspanned = h.skipped() > 0 && !slices.ContainsFunc(f.spans[v], spanned)
 	}
 	return holes
 }
@@ -237,6 +241,15 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 		default:
 			for _, h := range f.holes(voice{l.SSRC, l.Language}) {
 				all = append(all, l.gapOf(h, f.room.EndedAt))
+			}
+		}
+	}
+	for v := range f.unread {
+		if f.holderLost && (v.language == "" || v.language == language) {
+			for _, h := range f.holes(v) {
+				if h.isHandover() || h.unspanned && h.skipped() > skipMax {
+					all = append(all, h.Period)
+				}
 			}
 		}
 	}

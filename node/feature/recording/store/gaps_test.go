@@ -112,6 +112,24 @@ func TestGapsOfALoss(t *testing.T) {
 	}
 }
 
+// Only a removed holder may have had the frames between those of the others, and it can no longer report that.
+func TestGapsOfARemovedHolder(t *testing.T) {
+	segmentOf := func(numbers ...int) segment.Source {
+		var packets []segment.Packet
+		for _, n := range numbers {
+			packets = append(packets, segment.Packet{Seq: rotunda.Seq(n + 1), Origin: frames(n, n).From})
+		}
+		return segment.Source{Track: segment.Track{SSRC: 1, Epoch: 1}, Read: func() ([]segment.Packet, error) { return packets, nil }}
+	}
+	for lost, want := range map[bool][]Period{false: nil, true: {frames(11, 20), frames(21, 500)}} {
+		finder := findGaps(Room{}, []segment.Source{segmentOf(1, 10), segmentOf(20), segmentOf(500)})
+		finder.holderLost = lost
+		if got := periodsOf(finder.gaps("", nil)); !slices.Equal(got, want) {
+			t.Errorf("with a removed holder %t: gaps %v, want %v", lost, got, want)
+		}
+	}
+}
+
 func TestJoinedLossesAreBoundedAndCoverAll(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var all []loss
