@@ -103,7 +103,12 @@ func (m Mesh) remove(ctx context.Context, id rotunda.NodeID, deadline time.Durat
 		return err
 	}
 	n, drained := targets[0], false
-	if err = m.release(ctx, n, false); err == nil && n.State.Up() {
+	if err = m.release(ctx, n, false); err == nil && n.State == rotunda.Dead { // a partition may just have healed
+		var member rotunda.Member
+		member, err = m.member(ctx, id)
+		n.State = member.State
+	}
+	if err == nil && n.State.Up() {
 		drained = n.State == rotunda.Alive // otherwise the drain is not this command's
 		err = m.drain(ctx, id, id == o.Self.ID, deadline)
 	} else if err == nil && !n.Edge && !lost.recordings {
