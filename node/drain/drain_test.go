@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rotunda/cascade/peerauth"
 )
 
 func TestPaceMoves(t *testing.T) {
@@ -17,6 +19,23 @@ func TestPaceMoves(t *testing.T) {
 			paceMoves(t.Context(), c.n, c.within, func(int) { moved++ })
 			if took := time.Since(start); moved != c.n || took != c.want {
 				t.Errorf("moved %d of %d sockets in %v, want %v", moved, c.n, took, c.want)
+			}
+		})
+	}
+}
+
+// The mesh repeats an order for a while. After the clocks were set back, the order for the previous process lies in the future.
+func TestOrderFromTheFutureIsIgnoredAfterAStart(t *testing.T) {
+	for _, c := range []struct {
+		uptime, ahead time.Duration
+		want          bool
+	}{{time.Second, time.Second, true}, {time.Second, time.Minute, false}, {time.Hour, time.Minute, true}, {time.Second, -time.Minute, false}} {
+		synctest.Test(t, func(t *testing.T) {
+			d := New(Config{Node: "a", Logger: slog.New(slog.DiscardHandler)})
+			time.Sleep(c.uptime)
+			d.receive(peerauth.Peer{}, Order{Node: "a", Given: time.Now().Add(c.ahead), Until: time.Now().Add(time.Hour)})
+			if got := len(d.orders) > 0; got != c.want {
+				t.Errorf("%+v: accepted = %t", c, got)
 			}
 		})
 	}
