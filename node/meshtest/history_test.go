@@ -20,6 +20,8 @@ const (
 	enforceWithin = time.Second
 	// recoverWithin is how long after the end of a fault a node may still lag behind the log.
 	recoverWithin = 10 * time.Second
+	// addressNoticedWithin is how long after the repair of DNS a node may not know its new address: a lookup times out, and the next is due.
+	addressNoticedWithin = 20 * time.Second
 )
 
 // action is a kind of request.
@@ -83,6 +85,7 @@ type history struct {
 	sessions []*session
 
 	heardHost map[rotunda.NodeID]time.Time // when the listener at each node last heard the host
+	seenDown  map[rotunda.NodeID]time.Time // when each node was last seen not to run
 }
 
 func (h *history) addRequest(r request) {
@@ -128,7 +131,7 @@ func (h *history) disturbed(during period, by cause) (p period, ok bool) {
 		for _, other := range h.faults {
 			e := other.effect()
 			if f.cause&dnsFails != 0 && f.cause&unreachable != 0 && other.cause == dnsFails {
-				e.to = e.to.Add(drain.TerminateTimeout + startMax) // the node restarts when DNS is right again
+				e.to = e.to.Add(addressNoticedWithin + drain.TerminateTimeout + startMax) // the node restarts when DNS is right again
 			}
 			if other.cause&(by|logDown|diskFails|f.cause&dnsFails) != 0 && e.overlaps(p) && e.to.After(p.to) {
 				p.to = e.to

@@ -138,6 +138,9 @@ func (s *story) checkUsers(found []finding) {
 	_, excused := s.disturbed(period{now.Add(-rejoinMax), now}, unreachable)
 	for _, at := range s.members() {
 		running := at.Node().Running()
+		if !running {
+			s.seenDown[at.ID] = now
+		}
 		if !running && excused || at.isLeaving() || s.heardHost[at.ID].IsZero() { // real clients would have left a node that is down
 			s.heardHost[at.ID] = now
 		}
@@ -153,14 +156,14 @@ func (s *story) checkUsers(found []finding) {
 	}
 }
 
-// failingFor returns how long all of the host's edits at a node have failed.
+// failingFor returns how long all of the host's edits at a running node have failed.
 func (s *story) failingFor(node rotunda.NodeID) time.Duration {
 	since := time.Now()
 	for _, r := range slices.Backward(s.requests) {
 		if r.node != node || r.action != retitle {
 			continue
 		}
-		if r.outcome == acknowledged || since.Sub(r.to) > harmMax/3 {
+		if r.outcome == acknowledged || since.Sub(r.to) > harmMax/3 || r.from.Before(s.seenDown[node]) {
 			break
 		}
 		since = r.from

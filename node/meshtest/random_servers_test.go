@@ -53,7 +53,7 @@ type storyServer struct {
 func startStory(t *testing.T, seed uint64) *story {
 	shape := shapes[seed%uint64(len(shapes))]
 	s := &story{Mesh: newMesh(t, Options{DualStack: true, Seed: &seed}, shape.cores[0]), random: rand.New(rand.NewPCG(seed, 0)), users: map[string]*User{}}
-	s.heardHost = map[rotunda.NodeID]time.Time{}
+	s.heardHost, s.seenDown = map[rotunda.NodeID]time.Time{}, map[rotunda.NodeID]time.Time{}
 	names := []string{"host", "speaker1", "speaker2", "banned", "absent", "heir", "owner", "guest", "other"}
 	for i := range storyBots {
 		names = append(names, fmt.Sprint("bot", i))

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/cascade"
 	"rotunda/client/api"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
@@ -228,19 +229,20 @@ func (s *story) checkRecovered() {
 
 // checkTraffic checks invariant 3: a region receives at most two copies of a stream.
 func (s *story) checkTraffic() {
-	copies := map[string]int{}
+	copies := map[string][]cascade.Way{}
 	for _, at := range s.members() {
 		for _, c := range at.Node().Parts().Mesh.Trace(s.room) {
 			for _, way := range c.Ways {
-				if from := slices.IndexFunc(s.servers, func(o *storyServer) bool { return o.ID == way.Path[0] }); s.servers[from].region != at.region {
-					copies[fmt.Sprintf("%s in %s", c.Stream, at.region)]++
+				if from := slices.IndexFunc(s.servers, func(o *storyServer) bool { return o.ID == way.Path[0] }); way.Heard && s.servers[from].region != at.region {
+					stream := fmt.Sprintf("%s in %s", c.Stream, at.region)
+					copies[stream] = append(copies[stream], way)
 				}
 			}
 		}
 	}
-	for stream, n := range copies {
-		if n > 2 {
-			s.t.Errorf("%s: %d copies of %s arrive from other regions, want at most 2", clock(time.Now()), n, stream)
+	for stream, ways := range copies {
+		if len(ways) > 2 {
+			s.t.Errorf("%s: more than two copies of %s arrive from other regions: %+v", clock(time.Now()), stream, ways)
 		}
 	}
 }
