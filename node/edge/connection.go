@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"rotunda"
@@ -16,8 +17,9 @@ import (
 
 // connection is an uplink to one core node.
 type connection struct {
-	core rotunda.Member
-	stop context.CancelCauseFunc
+	core   rotunda.Member
+	latest atomic.Pointer[rotunda.Member] // a newer record of core, which may have restarted with another URL
+	stop   context.CancelCauseFunc
 
 	established chan struct{}   // closed after the first update, or when the connection fails before it
 	first       update          // valid once established is closed

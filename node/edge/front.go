@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -25,7 +26,7 @@ func (u *Uplink) Attach(router *api.Router) { router.SetEdge(&front{router, rout
 // Core implements api.Edge. It may wait for the check of an idle uplink, so that no client is redirected to a node that has failed.
 func (f *front) Core() (rotunda.Member, bool) {
 	if c := f.uplink.acquire(context.Background()); c != nil {
-		return c.core, true
+		return *cmp.Or(c.latest.Load(), &c.core), true
 	}
 	return rotunda.Member{}, false
 }

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -165,7 +166,11 @@ func (u *Uplink) use(ctx context.Context, c *connection, to Receivers) *connecti
 			return u.await(ctx, candidate)
 		case <-reconsider.C:
 			u.visits.prune()
-			better, member := u.better(u.mesh.Members(), c.core.ID, c.link.RoundTrip(), !u.busy())
+			members := u.mesh.Members()
+			if i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == c.core.ID }); i >= 0 {
+				c.latest.Store(new(members[i]))
+			}
+			better, member := u.better(members, c.core.ID, c.link.RoundTrip(), !u.busy())
 			if !member {
 				c.stop(errNotMember)
 			} else if better != nil && candidate == nil {
