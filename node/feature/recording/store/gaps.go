@@ -57,6 +57,13 @@ func (h hole) skipped() int64 {
 	return int64(h.after.seq) - int64(h.before.seq) - 1
 }
 
+// isResumption reports whether a microphone has lost frames while it got a new epoch, which keeps its numbering.
+func (h hole) isResumption() bool {
+	skipped := time.Duration(int64(h.after.seq)-int64(h.before.seq)-1) * rotunda.FrameDuration
+	length := time.Duration(h.Until-h.From) * time.Microsecond
+	return h.before.origin != 0 && h.after.epoch > h.before.epoch && skipped > 0 && skipped <= length+rotunda.FrameDuration
+}
+
 // restartsAfter reports whether r repeats the numbers of an earlier run later in time. Its session then has the same epoch as another.
 func (r run) restartsAfter(earlier run) bool {
 	return r.first.seq <= earlier.last.seq && r.first.origin-earlier.last.origin > holeMin.Microseconds()
@@ -150,6 +157,9 @@ func recoveryGap(r room.Recovery, since time.Time, h hole) Period {
 		if short := h.skipped() <= gapFramesMin || g.Until-g.From <= gapFramesMin*frameMicros; short && !h.isHandover() || h.From > at || h.Until <= split {
 			return Period{}
 		}
+		return g
+	}
+	if r.Republished && h.isResumption() && h.From <= at+recoveryLead.Microseconds() && h.Until > split {
 		return g
 	}
 	var missed bool

@@ -165,7 +165,11 @@ func TestGapsThatNoRecorderNotices(t *testing.T) {
 		"a short loss":                  {[]segment.Source{session(1, 1, 0, 100), session(1, 106, 105, 300)}, nil, nil},
 		"the same, but heard unmixed":   {[]segment.Source{session(1, 1, 0, 100), session(1, 106, 105, 300)}, []room.Recovery{unmixed}, []Period{frames(100, 105)}},
 		"a whole session heard unmixed": {nil, []room.Recovery{unmixed}, []Period{frames(90, 200)}},
-		"a speaker changes nodes":       {[]segment.Source{session(1, 1, 0, 500), session(2, 1, 450, 900)}, nil, nil},
+		"a microphone is resumed": {
+			[]segment.Source{session(1, 1, 0, 500), session(2, 511, 510, 900)},
+			[]room.Recovery{{At: time.UnixMicro(frames(500, 500).From), Speakers: []rotunda.SSRC{1}, Republished: true}}, []Period{frames(500, 510)},
+		},
+		"a speaker changes nodes": {[]segment.Source{session(1, 1, 0, 500), session(2, 1, 450, 900)}, nil, nil},
 		"a suspension in which the clock is set back": {
 			[]segment.Source{session(1, 1, 0, 100), session(1, 901, 900, 1000)},
 			[]room.Recovery{{Since: time.UnixMicro(frames(100, 100).From), At: began.Add(-time.Hour), Suspended: true}}, []Period{frames(100, 900)},
