@@ -79,10 +79,11 @@ type session struct {
 // history records the faults, and what the clients of one room did and received. Its mutex must be held for methods that
 // do not take it.
 type history struct {
-	mu       sync.Mutex
-	requests []request
-	faults   []*fault // in the order of their start, including the operator's commands
-	sessions []*session
+	mu         sync.Mutex
+	requests   []request
+	faults     []*fault // in the order of their start, including the operator's commands
+	sessions   []*session
+	unfinished bool // the operator's command has failed, and has not been repeated
 
 	heardHost map[rotunda.NodeID]time.Time // when the listener at each node last heard the host
 	seenDown  map[rotunda.NodeID]time.Time // when each node was last seen not to run

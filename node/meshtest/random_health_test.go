@@ -177,6 +177,9 @@ func (s *story) checkCauses(found []finding) {
 	recent := period{now.Add(recoverWithin - healthyWithin), now}
 	onlyEdges := !slices.ContainsFunc(s.faults, func(f *fault) bool { return f.cause&unreachable != 0 && f.name != killEdges })
 	for _, f := range found {
+		if s.unfinished && f.Kind == problem.Settings && strings.Contains(f.Text, "was interrupted") {
+			continue
+		}
 		if _, ok := s.disturbed(recent, f.blamed()); !ok || onlyEdges && !f.node.edge && f.Kind == problem.Isolated {
 			s.t.Errorf("%s: no fault explains the health of %v", clock(now), f)
 		}

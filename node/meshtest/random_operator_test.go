@@ -75,7 +75,9 @@ func (s *story) operate(ctx context.Context, c *command) error {
 	from := pick(c.random, cores)
 	err := c.run(ctx, from)
 	s.logger().Info("story: a command has ended", "command", c.name, "on", from.ID, "error", err)
-	c.done = err == nil
+	s.history.mu.Lock()
+	c.done, s.unfinished = err == nil, err != nil
+	s.history.mu.Unlock()
 	return err
 }
 

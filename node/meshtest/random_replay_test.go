@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -157,9 +158,7 @@ func (s *story) download(at *storyServer) (x replayIndex, tracks []frames) {
 		track := frames{}
 		if status, body := s.fetch(at, "/recording/tracks/"+p.ID()); status == http.StatusOK {
 			if p.symbols == nil || !bytes.Equal(body, p.track) {
-				audio, err := opus.DecodeFile(bytes.NewReader(body), 1000*pcm.Rate)
-				s.check(err)
-				p.track, p.symbols = body, p.voice.Hear(audio)
+				p.track, p.symbols = body, s.symbolsIn(p, body)
 			}
 			for _, symbol := range p.symbols {
 				for _, offset := range offsets {
@@ -173,6 +172,57 @@ func (s *story) download(at *storyServer) (x replayIndex, tracks []frames) {
 		tracks = append(tracks, track)
 	}
 	return x, tracks
+}
+
+// symbolsIn returns the symbols in a speaker's track. The host's packets are stored unchanged, so they are identified exactly, also between losses.
+func (s *story) symbolsIn(p *storySpeaker, track []byte) (symbols []Symbol) {
+	if p != s.host {
+		audio, err := opus.DecodeFile(bytes.NewReader(track), 1000*pcm.Rate)
+		s.check(err)
+		return withFadeIns(p.voice.Hear(audio))
+	}
+	sent, err := p.voice.packets(rotunda.FrameDuration)
+	s.check(err)
+	file, err := opus.NewReader(bytes.NewReader(track))
+	var stored [][]byte
+	var positions []time.Duration
+	for ticks := 0; err == nil; {
+		var packet opus.FilePacket
+		packet, err = file.Next()
+		stored, positions, ticks = append(stored, packet.Payload), append(positions, rotunda.DurationOf(ticks)), ticks+packet.Ticks
+	}
+	numbers := map[string][]int{}
+	for n, payload := range sent {
+		numbers[string(payload)] = append(numbers[string(payload)], n)
+	}
+	for i, payload := range stored {
+		for _, n := range numbers[string(payload)] { // the neighbors decide between equal packets
+			fits := func(d int) bool {
+				return i+d >= 0 && i+d < len(stored) && bytes.Equal(stored[i+d], sent[(n+d+len(sent))%len(sent)])
+			}
+			if len(numbers[string(payload)]) == 1 || fits(-1) && fits(-2) || fits(1) && fits(2) {
+				symbols = append(symbols, Symbol{Number: n, At: positions[i]})
+			}
+		}
+	}
+	if !errors.Is(err, io.EOF) {
+		s.t.Errorf("read the host's track: %v", err)
+	}
+	return symbols
+}
+
+// withFadeIns adds the symbols that are too weak to detect because they follow inserted silence, as at a step of the clock.
+func withFadeIns(symbols []Symbol) []Symbol {
+	all := slices.Clone(symbols)
+	for i := 1; i < len(symbols); i++ {
+		a, b := symbols[i-1], symbols[i]
+		if a.Number >= 0 && b.Number-a.Number <= 3 && b.At-a.At > time.Second {
+			for n := a.Number + 1; n < b.Number; n++ {
+				all = append(all, Symbol{Number: n, At: b.At})
+			}
+		}
+	}
+	return all
 }
 
 // consentOf returns since when a speaker has certainly consented, and until when they have certainly not. Either may be zero.
@@ -228,6 +278,12 @@ func (s *story) checkReplay() {
 			if s.spokenAt(frame).Before(notUntil.Add(-stallMax)) && tracks[i][frame-1] && tracks[i][frame+1] && len(s.offsets()) == 1 {
 				forbidden = append(forbidden, frame)
 			}
+		}
+		if len(unnamed) > 0 {
+			near := func(frames []int) Numbers {
+				return slices.DeleteFunc(frames, func(n int) bool { return n < unnamed[0]-250 || n > unnamed[0]+250 })
+			}
+			s.t.Logf("listeners heard %v, and the replay has %v", near(slices.Sorted(maps.Keys(p.heard))), near(slices.Sorted(maps.Keys(tracks[i]))))
 		}
 		s.wantNone(p, "were heard, but are neither in the replay nor in its gaps", unnamed, x)
 		s.wantNone(p, "are lost, although no fault explains that", needless, x)
