@@ -218,7 +218,7 @@ func at(t *time.Time) time.Time {
 func (Start) decide(d *draft) error {
 	if d.Phase == Scheduled {
 		d.emit(Event{Type: EventStarted})
-		d.follow() // the host may have connected backstage
+		d.follow(d.Host) // the host may have connected backstage
 		d.rotate("")
 	}
 	return nil

@@ -160,7 +160,7 @@ func (c SetRole) decide(d *draft) error {
 		e.Former = d.demoted(c.User)
 	}
 	d.emit(e)
-	d.follow()
+	d.follow(c.User)
 	return nil
 }
 
@@ -172,9 +172,10 @@ func (s *State) placeForCohost(u rotunda.UserID) error {
 	return nil
 }
 
-// follow moves the room's home to where the host's microphone is.
-func (d *draft) follow() {
-	if p := d.stage[d.Host]; p.Live && p.Node != d.Home && d.Phase == Live && d.mayBeHome(p.Node) {
+// follow moves the room's home to the microphone of u, if u is the host. Commands about other users must not move it, because it
+// may just have left the host's node for a reason.
+func (d *draft) follow(u rotunda.UserID) {
+	if p := d.stage[u]; u == d.Host && p.Live && p.Node != d.Home && d.Phase == Live && d.mayBeHome(p.Node) {
 		d.emit(Event{Type: EventHomed, Node: p.Node, Epoch: d.nextEpoch()})
 	}
 }
@@ -292,7 +293,7 @@ func (c Publish) decide(d *draft) error {
 	if err := c.open(d); err != nil {
 		return err
 	}
-	d.follow()
+	d.follow(d.actor.User)
 	return nil
 }
 
@@ -360,6 +361,6 @@ func (d *draft) claim() error {
 		e.Former = d.demoted(u)
 	}
 	d.emit(e)
-	d.follow()
+	d.follow(u)
 	return nil
 }

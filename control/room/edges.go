@@ -2,6 +2,7 @@ package room
 
 import (
 	"slices"
+	"time"
 
 	"rotunda"
 )
@@ -11,8 +12,9 @@ const edgesMax = 32
 
 // Edges says which of the nodes in a room's state are edges. An edge can be the room's home, but never its standby.
 type Edges struct {
-	Nodes    []rotunda.NodeID `json:"nodes,omitempty"`    // never changed in place
-	LastHome rotunda.NodeID   `json:"lastHome,omitempty"` // the last edge that became the home
+	Nodes     []rotunda.NodeID `json:"nodes,omitempty"`    // never changed in place
+	LastHome  rotunda.NodeID   `json:"lastHome,omitempty"` // the last edge that became the home
+	HomeSince time.Time        `json:"homeSince,omitzero"` // when it did
 }
 
 // Has reports whether a node that the room uses is an edge.

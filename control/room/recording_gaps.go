@@ -14,6 +14,9 @@ const recoveriesMax = 32
 // reconnectWindow is how soon a microphone must return after a timeout for the time in between to count as an outage.
 const reconnectWindow = time.Minute
 
+// subscribeMax is how long a new home may take to receive the speakers.
+const subscribeMax = time.Second
+
 // A Recovery marks a time before which speakers may have been live while no node recorded them. Only the recorded
 // packets show whether audio is missing.
 type Recovery struct {
@@ -26,7 +29,7 @@ type Recovery struct {
 	Dropped bool `json:"dropped,omitempty"`
 	// Suspended is set if recording was suspended from Since until At. Such an entry has no speakers.
 	Suspended bool `json:"suspended,omitempty"`
-	// Unmixed is set if the speaker's node played them from Since until At, while it reached no node that records.
+	// Unmixed is set if a node played the speakers from Since until At, while no node that records received them.
 	Unmixed bool `json:"unmixed,omitempty"`
 }
 
@@ -66,6 +69,9 @@ func (s *State) trackRecoveries(e Event) {
 	if e.Type == EventSettled && e.Reason == SettledUnmixed {
 		s.Recording.addRecovery(Recovery{At: e.Until, Since: e.From, Speakers: []rotunda.SSRC{e.SSRC}, Unmixed: true})
 	}
+	if s.Recording.On && s.Phase == Live && s.Edges.Has(s.Home) && (e.Type == EventHomed || e.Type == EventEnded) {
+		s.trackEdgeHome(e.At)
+	}
 	if !s.Recording.On || s.Phase != Live || e.Type != EventHomed && e.Type != EventPublished && e.Type != EventGone {
 		return
 	}
@@ -83,6 +89,20 @@ func (s *State) trackRecoveries(e Event) {
 	}
 	if len(r.Speakers) > 0 {
 		slices.Sort(r.Speakers)
+		s.Recording.addRecovery(r)
+	}
+}
+
+// trackEdgeHome adds the time for which the home was an edge, which does not record. That happens only while the room has no standby.
+func (s *State) trackEdgeHome(until time.Time) {
+	since := slices.MaxFunc([]time.Time{s.Edges.HomeSince, s.Recording.Since}, time.Time.Compare)
+	r := Recovery{At: until.Add(subscribeMax), Since: since, Unmixed: true}
+	for u, p := range s.stage {
+		if p.Live && !p.Muted && s.HasConsented(u) && s.Interprets(u) == "" {
+			r.Speakers = append(r.Speakers, p.SSRC)
+		}
+	}
+	if slices.Sort(r.Speakers); len(r.Speakers) > 0 && until.After(since) {
 		s.Recording.addRecovery(r)
 	}
 }

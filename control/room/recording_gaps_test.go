@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"rotunda"
 )
 
 func TestSuspensionNeedsNoLog(t *testing.T) {
@@ -29,5 +31,38 @@ func TestRecoveries(t *testing.T) {
 	got = after(t, slices.Concat(start, suspensions, []string{"node record_suspend", "ada end"})...).state.Recording.Recoveries
 	if len(got) != recoveriesMax || !got[0].Suspended || !got[0].Since.Equal(first.Since) {
 		t.Errorf("%d recoveries from %+v, want %d from %+v", len(got), got[0], recoveriesMax, first)
+	}
+}
+
+// A room without a standby takes refuge at its host's node, even if that is an edge.
+func TestTimeAtAnEdgeIsARecovery(t *testing.T) {
+	s, now := after(t, "ada create Tides", "ada record", "ada unmute ada", "ada publish n1").state, time.Unix(2e9, 0).UTC()
+	do := func(a Actor, cmd Command) {
+		events, err := s.Decide(now, a, cmd)
+		if err != nil {
+			t.Fatal(err)
+		}
+		fold(s, events)
+	}
+	do(Actor{User: "ada"}, Publish{Node: "e1", Edge: true})
+	do(Actor{System: true}, Lost{Node: "n1"})
+	began := now
+	now = now.Add(5 * time.Second)
+	do(Actor{System: true}, StandBy{Node: "n2", By: "e1"})
+	if !slices.ContainsFunc(s.Recording.Recoveries, func(r Recovery) bool { return r.Unmixed && r.Since.Equal(began) && r.At.After(now) }) {
+		t.Errorf("home %s, recoveries %+v, want one for the time at the edge", s.Home, s.Recording.Recoveries)
+	}
+}
+
+// The host's node may have failed or be draining, so only the host's own microphone moves the room back there.
+func TestRoomFollowsOnlyItsHost(t *testing.T) {
+	s := after(t, "ada create Tides", "sue+speaker claim", "ada publish n1").state
+	fold(s, []Event{{Seq: s.Seq + 1, Type: EventHomed, Node: "n2", Epoch: s.Epoch + 1}})
+	fold(s, decided(t, s, "sue", Publish{Node: "n3"}))
+	if fold(s, decided(t, s, "ada", SetRole{"sue", rotunda.Listener})); s.Home != "n2" {
+		t.Errorf("after commands about a guest, the home is %s, want n2", s.Home)
+	}
+	if fold(s, decided(t, s, "ada", Publish{Node: "n1"})); s.Home != "n1" {
+		t.Errorf("after the host has reconnected, the home is %s, want n1", s.Home)
 	}
 }

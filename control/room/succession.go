@@ -82,7 +82,7 @@ func (s *State) cohosts(u rotunda.UserID) int {
 // succeed makes next, who is on stage, the host.
 func (d *draft) succeed(next rotunda.UserID, reason string) {
 	d.emitAsNode(Event{Type: EventSucceeded, User: next, Role: rotunda.Host, Former: d.demoted(next), Reason: reason})
-	d.follow()
+	d.follow(next)
 }
 
 func (s *State) applySucceeded(e Event) {
