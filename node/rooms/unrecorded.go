@@ -9,6 +9,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/room"
 	"rotunda/internal/wait"
+	"rotunda/node/media/ingest"
 	"rotunda/node/rooms/desired"
 )
 
@@ -37,7 +38,7 @@ func (r *server) trackUnmixed(view desired.Room) {
 	for _, s := range view.Speakers {
 		_, open := u.since[s.User]
 		if (view.Unmixed || open && u.lingers) && view.Live && r.state.Recording.On && s.Node == r.cfg.Node && !s.Muted {
-			audible[s.User] = now
+			audible[s.User] = now.Add(-ingest.LiveMax) // frames that a stall has delayed are played too
 		}
 	}
 	for user, since := range u.since {
