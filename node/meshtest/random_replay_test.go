@@ -179,7 +179,7 @@ func (s *story) symbolsIn(p *storySpeaker, track []byte) (symbols []Symbol) {
 	if p != s.host {
 		audio, err := opus.DecodeFile(bytes.NewReader(track), 1000*pcm.Rate)
 		s.check(err)
-		return withFadeIns(p.voice.Hear(audio))
+		return withFadeIns(numberShortTurns(p.voice.Hear(audio)))
 	}
 	sent, err := p.voice.packets(rotunda.FrameDuration)
 	s.check(err)
@@ -207,6 +207,23 @@ func (s *story) symbolsIn(p *storySpeaker, track []byte) (symbols []Symbol) {
 	}
 	if !errors.Is(err, io.EOF) {
 		s.t.Errorf("read the host's track: %v", err)
+	}
+	return symbols
+}
+
+// numberShortTurns numbers the symbols of turns that are too short for Voice.Hear. A track has no other voice that could cause a false match.
+func numberShortTurns(symbols []Symbol) []Symbol {
+	for i := 0; i+uniqueTones <= len(symbols); i++ {
+		run, tones := symbols[i:i+uniqueTones], make([]byte, uniqueTones)
+		for j, symbol := range run {
+			tones[j] = symbol.tone
+		}
+		first, last := bytes.Index(melody(), tones), run[uniqueTones-1]
+		if first >= 0 && last.Number < 0 && last.At-run[0].At <= uniqueTones*rotunda.FrameDuration {
+			for j := range run {
+				run[j].Number = first + j
+			}
+		}
 	}
 	return symbols
 }
