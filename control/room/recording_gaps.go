@@ -25,7 +25,7 @@ type Recovery struct {
 	Speakers []rotunda.SSRC `json:"speakers"` // those who were unmuted and had consented
 	// Republished is set if a dropped microphone returned at the same node. Otherwise the room's home changed or restarted.
 	Republished bool `json:"republished,omitempty"`
-	// Dropped is set if the speakers' sessions have failed: with their node, or because the connection was lost.
+	// Dropped is set if the speakers' audio was interrupted: their node has failed, their connection was lost, or the home has restarted.
 	Dropped bool `json:"dropped,omitempty"`
 	// Suspended is set if recording was suspended from Since until At. Such an entry has no speakers.
 	Suspended bool `json:"suspended,omitempty"`
@@ -76,6 +76,7 @@ func (s *State) trackRecoveries(e Event) {
 		return
 	}
 	r := Recovery{At: e.At, Since: s.Recording.Since, Republished: e.Type == EventPublished, Dropped: e.Type == EventGone}
+	r.Dropped = r.Dropped || e.Type == EventHomed && e.Node == s.Home // the home has restarted, or has lost its standby
 	for u, p := range s.stage {
 		affected := p.Live && (e.Type != EventGone || p.Node == e.Node)
 		if r.Republished {

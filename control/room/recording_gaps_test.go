@@ -26,6 +26,11 @@ func TestRecoveries(t *testing.T) {
 	if len(got) != 1 || !got[0].Dropped || len(got[0].Speakers) != 1 {
 		t.Errorf("after a restart: %+v, want one dropped speaker", got)
 	}
+	got = after(t, "ada create Tides", "ada record", "ada unmute ada", "sue+speaker claim", "sue publish n2", "sue unmute sue", "sue record_agree",
+		"node restart n1").state.Recording.Recoveries
+	if len(got) != 1 || !got[0].Dropped {
+		t.Errorf("after a restart of the home: %+v, want the speaker at another node as dropped", got)
+	}
 	suspensions := slices.Repeat([]string{"node record_suspend", "node record_resume"}, recoveriesMax+1)
 	first := after(t, slices.Concat(start, suspensions[:2])...).state.Recording.Recoveries[0]
 	got = after(t, slices.Concat(start, suspensions, []string{"node record_suspend", "ada end"})...).state.Recording.Recoveries
