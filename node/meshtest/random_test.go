@@ -233,7 +233,8 @@ func (s *story) checkTraffic() {
 	for _, at := range s.members() {
 		for _, c := range at.Node().Parts().Mesh.Trace(s.room) {
 			for _, way := range c.Ways {
-				if from := slices.IndexFunc(s.servers, func(o *storyServer) bool { return o.ID == way.Path[0] }); way.Heard && s.servers[from].region != at.region {
+				from := slices.IndexFunc(s.servers, func(o *storyServer) bool { return o.ID == way.Path[0] })
+				if way.Heard && s.servers[from].region != at.region {
 					stream := fmt.Sprintf("%s in %s", c.Stream, at.region)
 					copies[stream] = append(copies[stream], way)
 				}
