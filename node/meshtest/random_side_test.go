@@ -152,12 +152,12 @@ func (s *sideRoom) decodeReplay(path string) []float32 {
 	return audio
 }
 
-// numbered returns the symbols of a voice that are certainly in the audio.
+// numbered returns the symbols of v whose numbers could be decoded from the audio.
 func numbered(v Voice, audio []float32) []Symbol {
 	return slices.DeleteFunc(v.Hear(audio), func(symbol Symbol) bool { return symbol.Number < 0 })
 }
 
-// backstage checks invariant 7. The owner talks backstage in one voice, and starts the room during the faults in another.
+// backstage checks invariant 7. The owner sends one test signal backstage, and switches to another before starting the room.
 func (s *sideRoom) backstage() (check func()) {
 	const secret, public = HighVoice, MiddleVoice
 	s.id = s.owner.CreateRoomWith(fmt.Sprintf(`{"title":"Later","startsAt":%q}`, time.Now().Add(time.Hour).Format(time.RFC3339)))

@@ -68,7 +68,7 @@ func run(ctx context.Context, o options, packages []string) error {
 		}
 	}
 	if !regexp.MustCompile(`^\d{1,18} \d{0,18}$`).MatchString(o.schedule + " " + o.seed) {
-		return errors.New("the schedule and the seed must be non-negative integers")
+		return fmt.Errorf("the schedule %q and the seed %q must be non-negative integers", o.schedule, o.seed)
 	}
 	if len(packages) == 0 || o.parallel < 1 || o.same < 1 {
 		return errors.New("name at least one package, and use positive values for -p and -same")
@@ -108,7 +108,7 @@ func build(ctx context.Context, dir string, o options, packages []string) ([]tes
 	if err != nil {
 		return nil, err
 	}
-	fmt.Println("Building the tests for exact replay. The first build takes a few minutes.")
+	fmt.Println("Building the tests for exact replay. Without a build cache, this takes a few minutes.")
 	compile := []string{"test", "-c", "-vet=off", "-tags=replay", "-ldflags=-w", "-overlay", overlay, "-o", dir + "/"}
 	if _, err := output(exec.CommandContext(ctx, "go", append(compile, packages...)...)); err != nil {
 		return nil, err
@@ -133,7 +133,7 @@ func build(ctx context.Context, dir string, o options, packages []string) ([]tes
 		}
 	}
 	if len(tests) == 0 {
-		return nil, fmt.Errorf("no test matches %q; name a test function, without a subtest", o.run)
+		return nil, fmt.Errorf("no test function matches %q; check its spelling, and leave out any subtest", o.run)
 	}
 	return tests, nil
 }

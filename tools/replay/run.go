@@ -23,6 +23,13 @@ type job struct {
 	schedule, seed string
 }
 
+func (j job) String() string {
+	if j.seed == "" {
+		return j.name + ", schedule " + j.schedule
+	}
+	return j.name + ", schedule " + j.schedule + ", seed " + j.seed
+}
+
 // command returns the command that repeats j.
 func (j job) command() string {
 	command := fmt.Sprintf("make replay RUN=%s SCHEDULE=%s", j.name, j.schedule)
@@ -88,8 +95,7 @@ func runAll(ctx context.Context, o options, tests []test) error {
 			} else {
 				result, failed = "FAIL", append(failed, j.command())
 			}
-			fmt.Printf("%s %s, schedule %s: %.1f s, %s (%d passed, %d failed)\n",
-				result, j.name, j.schedule, time.Since(began).Seconds(), digest(out), passed, len(failed))
+			fmt.Printf("%s %v: %.1f s, %s (%d passed, %d failed)\n", result, j, time.Since(began).Seconds(), digest(out), passed, len(failed))
 			if err != nil {
 				fmt.Printf("     %v%s\n     To repeat it: %s\n", err, j.save(o, out), j.command())
 			}

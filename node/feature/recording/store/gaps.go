@@ -117,7 +117,7 @@ func reversals(runs []run, lead time.Duration) (all []Period) {
 	return all
 }
 
-// gapOf returns the part of the hole that a holder's loss makes a gap. The result is empty if there is none.
+// gapOf returns the part of h in which audio is missing because of l. The result is empty if there is none.
 func (l loss) gapOf(h hole, ended time.Time) Period {
 	g := Period{max(h.From, l.From), min(h.Until, l.Until)}
 	if g.Until-g.From < frameMicros/2 {
@@ -146,7 +146,7 @@ func (l loss) gapOf(h hole, ended time.Time) Period {
 	return g
 }
 
-// recoveryGap returns the part of the hole that a recovery makes a gap. since is when the speaker could first be recorded.
+// recoveryGap returns the part of h in which audio is missing because of r. since is when the speaker could first be recorded.
 func recoveryGap(r room.Recovery, since time.Time, h hole) Period {
 	at, split := r.At.UnixMicro(), r.At.Add(-recoveryLead).UnixMicro()
 	g := Period{max(h.From, since.UnixMicro()), h.Until}
@@ -223,7 +223,7 @@ func findGaps(room Room, sources []segment.Source) *gapFinder {
 	return f
 }
 
-// holes returns the time without audio of a voice.
+// holes returns the periods in which v has no packets.
 func (f *gapFinder) holes(v voice) []hole {
 	for _, i := range sortedKeys(f.unread[v]) { // playback skips the segments outside the trim points
 		_, _ = f.unread[v][i].Read() // a failure marks the file as incomplete
