@@ -23,7 +23,7 @@ type Recovery struct {
 	At       time.Time      `json:"at"`
 	Since    time.Time      `json:"since"`    // when recording had last started
 	Speakers []rotunda.SSRC `json:"speakers"` // those who were unmuted and had consented
-	// Republished is set if a dropped microphone returned at the same node. Otherwise the room's home changed or restarted.
+	// Republished is set if a microphone returned at the same node, or replaced a live one at another. Otherwise the room's home changed or restarted.
 	Republished bool `json:"republished,omitempty"`
 	// Dropped is set if the speakers' audio was interrupted: their node has failed, their connection was lost, or the home has restarted.
 	Dropped bool `json:"dropped,omitempty"`
@@ -81,7 +81,7 @@ func (s *State) trackRecoveries(e Event) {
 		affected := p.Live && (e.Type != EventGone || p.Node == e.Node)
 		if r.Republished {
 			timedOut := !p.Lost.IsZero() && e.At.Sub(p.Lost) < reconnectWindow
-			affected = u == e.User && p.Node == e.Node && s.voices[u].device == e.Device
+			affected = u == e.User && (p.Live && p.Node != e.Node || p.Node == e.Node && s.voices[u].device == e.Device)
 			r.Dropped = r.Dropped || affected && (p.Live || timedOut)
 		}
 		if affected && !p.Muted && s.HasConsented(u) && s.Interprets(u) == "" {
