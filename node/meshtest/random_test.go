@@ -15,6 +15,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
+	"rotunda/cascade/retry"
 	"rotunda/client/api"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
@@ -227,8 +228,19 @@ func (s *story) checkRecovered() {
 	}
 }
 
-// checkTraffic checks invariant 3: a region receives at most two copies of a stream.
+// checkTraffic checks invariant 3: a region receives at most two copies of a stream. A node bypasses a relay that has failed repeatedly
+// until its hold-down ends, which may be long after the relay has recovered.
 func (s *story) checkTraffic() {
+	for len(s.extraCopies()) > 0 && s.isDisturbed(time.Now().Add(-retry.HoldMax), unreachable) {
+		time.Sleep(time.Second)
+	}
+	for stream, ways := range s.extraCopies() {
+		s.t.Errorf("%s: more than two copies of %s arrive from other regions: %+v", clock(time.Now()), stream, ways)
+	}
+}
+
+// extraCopies returns the paths of the streams that enter a region more than twice.
+func (s *story) extraCopies() map[string][]cascade.Way {
 	copies := map[string][]cascade.Way{}
 	for _, at := range s.members() {
 		for _, c := range at.Node().Parts().Mesh.Trace(s.room) {
@@ -241,11 +253,8 @@ func (s *story) checkTraffic() {
 			}
 		}
 	}
-	for stream, ways := range copies {
-		if len(ways) > 2 {
-			s.t.Errorf("%s: more than two copies of %s arrive from other regions: %+v", clock(time.Now()), stream, ways)
-		}
-	}
+	maps.DeleteFunc(copies, func(_ string, ways []cascade.Way) bool { return len(ways) <= 2 })
+	return copies
 }
 
 // checkReleased checks invariant 5. After the last client has left, no session or subscription remains.
