@@ -44,8 +44,5 @@ func (m *Mesh) DropExpired(now time.Time, refresh time.Duration) map[rotunda.Nod
 	return valid
 }
 
-// Misled reports whether DNS gave this node a wrong address when it started, and has recovered since.
-func (m *Mesh) Misled() bool { return m.gossip.Misled() }
-
 // GossipProblem describes why the other nodes reject this node or cannot reach it. It returns "" if no reason is known.
 func (m *Mesh) GossipProblem() string { return m.gossip.Problem() }

@@ -181,7 +181,6 @@ func (n *Node) Status() feature.Status {
 // publishHealth passes this node's health to gossip, and its view of the mesh to the metrics.
 func (n *Node) publishHealth(v health.View) {
 	n.forgetRemoved(v.Failed)
-	n.restartIfMisled()
 	now := time.Now()
 	h := rotunda.Health{Isolated: v.Isolated}
 	var silence map[rotunda.Region]int

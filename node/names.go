@@ -53,11 +53,3 @@ func hostOf(address string) string {
 	}
 	return address
 }
-
-// restartIfMisled restarts a node that announces a wrong address because DNS failed while it started.
-func (n *Node) restartIfMisled() {
-	if n.mesh.Misled() && n.Started() && !n.drain.Draining() {
-		n.logger.Warn("restarting to announce the address to which this node's name now resolves")
-		n.drain.Restart()
-	}
-}

@@ -51,7 +51,7 @@ type entry struct {
 	pinged   int64         // time in the latest answer to a ping, ms since 1970
 	clock    clock.Sample  // from the latest answer to a ping; zero before the first
 	rtt      time.Duration // smoothed round-trip time of pings; zero before the first answer
-	moved    bool          // its newest record has a new address, and memberlist still has the old one
+	moved    bool          // memberlist does not know it at the address in its newest record
 	movedAt  time.Time     // when memberlist last changed its state while moved was set
 	dialled  time.Time     // when rejoin was last called for it
 
@@ -236,12 +236,24 @@ func (g *Gossip) setAddress(e *entry, address netip.AddrPort, m rotunda.Member) 
 	g.diagnosis.set(&g.diagnosis.rejected, "")
 }
 
-func (d delegate) NotifyJoin(n *memberlist.Node)   { d.g.state(n, false) }
-func (d delegate) NotifyUpdate(n *memberlist.Node) { d.g.state(n, false) }
+// events receives the changes of one memberlist. Its timers may still fire after it has been replaced.
+type events struct {
+	g     *Gossip
+	ended <-chan struct{}
+}
+
+func (d events) NotifyJoin(n *memberlist.Node)   { d.g.state(n, false) }
+func (d events) NotifyUpdate(n *memberlist.Node) { d.g.state(n, false) }
 
 // NotifyLeave: memberlist does not say whether a node left or died (Node.State is not kept up to date in 0.7.0), and anybody
 // could claim it; a node that leaves says so in its last record.
-func (d delegate) NotifyLeave(n *memberlist.Node) { d.g.state(n, true) }
+func (d events) NotifyLeave(n *memberlist.Node) {
+	select {
+	case <-d.ended:
+	default:
+		d.g.state(n, true)
+	}
+}
 
 func (g *Gossip) state(n *memberlist.Node, gone bool) {
 	g.mu.Lock()

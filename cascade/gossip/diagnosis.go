@@ -3,6 +3,7 @@ package gossip
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/netip"
@@ -29,7 +30,6 @@ type diagnosis struct {
 	rejected, moved string
 	firstAnswer     time.Time // since the last incoming packet or stream
 	unreached       bool
-	misled          bool // see Gossip.Misled
 }
 
 func (d *diagnosis) set(field *string, text string) (changed bool) {
@@ -60,7 +60,7 @@ func (g *Gossip) Problem() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.unreached && d.moved == "" && d.rejected == "" {
-		return fmt.Sprintf("the other nodes cannot connect to %s: open that port, or if the address has changed, %s", g.address, changeHost)
+		return fmt.Sprintf("the other nodes cannot connect to %s: open that port, or if the address has changed, %s", g.advertised(), changeHost)
 	}
 	return cmp.Or(d.moved, d.rejected)
 }
@@ -79,52 +79,50 @@ func (g *Gossip) explainRejection(err error) string {
 	return ""
 }
 
-// watchAddresses looks up the names of new members, and checks this node's own address, until ctx ends.
+var errMoved = errors.New("this node has a new address")
+
+// watchAddresses looks up the names of new members, and checks this node's own address, until ctx ends or it has corrected that address.
 func (g *Gossip) watchAddresses(ctx context.Context) error {
 	own, _ := g.cfg.Network.InterfaceAddrs() // without them, only the name is checked
-	local := slices.Contains(own, g.address.Addr())
+	local := slices.Contains(own, g.advertised().Addr())
 	for checked := time.Now(); wait.Sleep(ctx, time.Second); {
 		for _, member := range g.routes.unresolved() {
 			g.routes.refresh(ctx, member)
 		}
 		if time.Since(checked) >= addressCheckEvery {
 			checked = time.Now()
-			g.report(&g.diagnosis.moved, g.checkAddress(ctx, local))
+			problem, corrected := g.checkAddress(ctx, local)
+			if g.report(&g.diagnosis.moved, problem); corrected.IsValid() {
+				g.address.Store(&corrected)
+				return errMoved
+			}
 		}
 	}
 	return nil
 }
 
-// checkAddress describes a change of this node's address. local is whether an interface had the address at the start.
-func (g *Gossip) checkAddress(ctx context.Context, local bool) string {
+// checkAddress describes a change of this node's address. local is whether an interface had the address at the start. If not, and the
+// name now resolves to an interface's address, DNS was wrong or down at the start, and checkAddress returns the right address instead.
+func (g *Gossip) checkAddress(ctx context.Context, local bool) (problem string, corrected netip.AddrPort) {
+	address := g.advertised()
 	own, err := g.cfg.Network.InterfaceAddrs()
-	if local && (err != nil || slices.Contains(own, g.address.Addr())) {
-		return ""
+	if local && (err != nil || slices.Contains(own, address.Addr())) {
+		return "", corrected
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	switch now, err := network.Resolve(ctx, g.cfg.Network, g.cfg.Advertise); {
-	case err == nil && !slices.Contains(now, g.address):
-		g.diagnosis.mu.Lock()
-		g.diagnosis.misled = !local && slices.ContainsFunc(now, func(a netip.AddrPort) bool {
-			return !a.Addr().IsLoopback() && slices.Contains(own, a.Addr())
-		})
-		g.diagnosis.mu.Unlock()
-		return fmt.Sprintf("this node's address has changed from %s to %s: restart the node to announce it", g.address.Addr(), now[0].Addr())
-	case err == nil && network.IsHostnameAlias(g.address.Addr()) && g.cfg.Advertise != g.address.String():
-		return fmt.Sprintf("other machines cannot reach this node, because its name resolves only to %s: create a DNS record for it", g.address.Addr())
+	case err == nil && !slices.Contains(now, address):
+		if i := slices.IndexFunc(now, func(a netip.AddrPort) bool { return !a.Addr().IsLoopback() && slices.Contains(own, a.Addr()) }); i >= 0 && !local {
+			return "", now[i]
+		}
+		problem = fmt.Sprintf("this node's address has changed from %s to %s: restart the node to announce it", address.Addr(), now[0].Addr())
+	case err == nil && network.IsHostnameAlias(address.Addr()) && g.cfg.Advertise != address.String():
+		problem = fmt.Sprintf("other machines cannot reach this node, because its name resolves only to %s: create a DNS record for it", address.Addr())
 	case local:
-		return fmt.Sprintf("this machine no longer has the address %s: %s", g.address.Addr(), changeHost)
+		problem = fmt.Sprintf("this machine no longer has the address %s: %s", address.Addr(), changeHost)
 	}
-	return ""
-}
-
-// Misled reports whether this node started with an address that its machine did not have, and its name now resolves to one that it has.
-// That happens if DNS was wrong or down when the node started at a new address. Only a restart announces the right one.
-func (g *Gossip) Misled() bool {
-	g.diagnosis.mu.Lock()
-	defer g.diagnosis.mu.Unlock()
-	return g.diagnosis.misled
+	return problem, corrected
 }
 
 // report sets a field of g.diagnosis, and logs a new problem.

@@ -42,10 +42,10 @@ func (g *Gossip) FindDuplicate(ctx context.Context, likelyUnique func()) error {
 	began, seeds := time.Now(), g.others()
 	fetch := func(address string, to chan<- remoteView) { running.Go(func() { to <- g.fetchView(ctx, address) }) }
 	own, fromSeeds, other := make(chan remoteView, 1), make(chan remoteView, len(seeds)), make(chan remoteView, 1)
-	if g.listensAt(g.address.Addr()) {
+	if g.listensAt(g.advertised().Addr()) {
 		own <- remoteView{}
 	} else { // the address is translated, or the configuration was copied from another machine
-		fetch(g.address.String(), own)
+		fetch(g.advertised().String(), own)
 	}
 	for _, a := range seeds {
 		fetch(a, fromSeeds)
@@ -61,7 +61,7 @@ func (g *Gossip) FindDuplicate(ctx context.Context, likelyUnique func()) error {
 			own, i = nil, i-1
 		}
 	}
-	if listed := v.record.member.Addresses.Gossip; v.from != g.self.ID && listed != "" && listed != g.address.String() {
+	if listed := v.record.member.Addresses.Gossip; v.from != g.self.ID && listed != "" && listed != g.advertised().String() {
 		fetch(listed, other)
 		v = <-other
 	}
@@ -92,7 +92,7 @@ func (g *Gossip) isDuplicate(v remoteView) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	// This process has only one address, and has signed no record before it started or after its latest one.
-	return v.record.member.Addresses.Gossip != g.address.String() || v.record.signed < g.started.UnixMilli() || v.record.signed > g.schedule.announced.signed
+	return v.record.member.Addresses.Gossip != g.advertised().String() || v.record.signed < g.started.UnixMilli() || v.record.signed > g.schedule.announced.signed
 }
 
 // listensAt reports whether ip is an address of this machine on which gossip listens.

@@ -87,8 +87,8 @@ type Gossip struct {
 	cfg     Config
 	log     *slog.Logger
 	metrics *metrics.Set
-	ring    *memberlist.Keyring // nil: nothing is encrypted
-	address netip.AddrPort
+	ring    *memberlist.Keyring            // nil: nothing is encrypted
+	address atomic.Pointer[netip.AddrPort] // see advertised
 
 	returns     *rate.Limiter // of returnNewest
 	routes      routes
@@ -176,7 +176,7 @@ func New(cfg Config, node Node) (*Gossip, error) {
 		return nil, err
 	}
 	g.self.State = rotunda.Alive
-	g.self.Addresses.Gossip = g.address.String()
+	g.self.Addresses.Gossip = g.advertised().String()
 	err = checkRecord(g.self)
 	if err == nil {
 		err = g.reseal(time.Now())
@@ -209,8 +209,8 @@ func (g *Gossip) open() (err error) {
 	if advertise == "" {
 		advertise = g.packets.LocalAddr().String()
 	}
-	g.address, err = resolve(g.cfg.Network, advertise)
-	if err == nil && g.address.Addr().IsUnspecified() {
+	address, err := resolve(g.cfg.Network, advertise)
+	if g.address.Store(&address); err == nil && address.Addr().IsUnspecified() {
 		err = fmt.Errorf("other nodes cannot connect to %s: set an advertised address", advertise)
 	}
 	if err != nil {
@@ -229,7 +229,10 @@ func resolve(n network.Network, address string) (netip.AddrPort, error) {
 func (g *Gossip) Close() error { return errors.Join(g.packets.Close(), g.streams.Close()) }
 
 // Address is the host:port that other nodes use.
-func (g *Gossip) Address() string { return g.address.String() }
+func (g *Gossip) Address() string { return g.advertised().String() }
+
+// advertised returns the address that this node announces. Only Run changes it.
+func (g *Gossip) advertised() netip.AddrPort { return *g.address.Load() }
 
 // Changed has a token after Members has changed, one for one change or several.
 func (g *Gossip) Changed() <-chan struct{} { return g.changed }
@@ -315,33 +318,64 @@ func (g *Gossip) Members() []rotunda.Member {
 // Run gossips until ctx ends, then says goodbye. It closes the sockets.
 func (g *Gossip) Run(ctx context.Context) error {
 	t := &transport{
-		network: g.cfg.Network, packets: g.packets, listener: g.streams, advertise: g.address, done: make(chan struct{}),
+		network: g.cfg.Network, packets: g.packets, listener: g.streams, advertised: g.advertised, done: make(chan struct{}),
 		packetCh: make(chan *memberlist.Packet), streamCh: make(chan net.Conn), routes: &g.routes, diagnosis: &g.diagnosis,
 		dial: func(address string, timeout time.Duration) (net.Conn, error) {
 			return g.dial(ctx, address, timeout)
 		},
 	}
 	t.start()
-	ml, err := memberlist.Create(g.memberlistConfig(t))
+	defer t.close()
+	for {
+		if err := g.serve(ctx, t); !errors.Is(err, errMoved) {
+			return err
+		}
+		if err := g.move(); err != nil {
+			return err
+		}
+	}
+}
+
+// serve runs one memberlist until ctx ends or this node's address changes.
+func (g *Gossip) serve(ctx context.Context, t *transport) error {
+	grp, gctx := errgroup.WithContext(ctx)
+	config := g.memberlistConfig(t)
+	config.Events = events{g, gctx.Done()}
+	ml, err := memberlist.Create(config)
 	if err != nil {
-		return errors.Join(fmt.Errorf("gossip: %w", err), t.Shutdown())
+		return fmt.Errorf("gossip: %w", err)
 	}
 	g.memberlist.Store(ml)
-	grp, gctx := errgroup.WithContext(ctx)
 	grp.Go(func() error { return g.loop(gctx, ml) })
 	grp.Go(func() error { return g.join(gctx, ml) })
 	grp.Go(func() error { return g.watchAddresses(gctx) })
 	for range couriers {
 		grp.Go(func() error { return g.deliver(gctx) })
 	}
-	err = grp.Wait()
-	if ctx.Err() != nil {
-		err = nil
+	if err = grp.Wait(); ctx.Err() == nil {
+		return errors.Join(err, ml.Shutdown())
 	}
-	if lerr := g.goodbye(ml); lerr != nil {
-		g.log.Info("cannot announce that this node is leaving", "err", lerr)
+	if err := g.goodbye(ml); err != nil {
+		g.log.Info("cannot announce that this node is leaving", "err", err)
 	}
-	return errors.Join(err, ml.Shutdown())
+	return ml.Shutdown()
+}
+
+// move prepares a new memberlist, because a running one cannot change its address. The members stay listed until they fail to respond to it.
+func (g *Gossip) move() error {
+	g.log.Info("announcing the address to which this node's name now resolves", "address", g.advertised())
+	for len(g.jobs) > 0 { // they refer to the previous memberlist
+		<-g.jobs
+	}
+	g.mu.Lock()
+	g.self.Addresses.Gossip, g.running = g.Address(), 0
+	for _, e := range g.entries {
+		if e.joined && !e.gone {
+			e.moved, e.gone, e.goneAt = true, true, time.Now()
+		}
+	}
+	g.mu.Unlock()
+	return g.reseal(time.Now())
 }
 
 func (g *Gossip) memberlistConfig(t *transport) *memberlist.Config {
@@ -357,7 +391,7 @@ func (g *Gossip) memberlistConfig(t *transport) *memberlist.Config {
 	c.DeadNodeReclaimTime = time.Nanosecond // at once, because records are signed; 0 would mean never
 	c.Logger = logger(g)
 	d := delegate{g}
-	c.Delegate, c.Events, c.Alive, c.Ping, c.Conflict, c.Merge = d, d, d, d, d, d
+	c.Delegate, c.Alive, c.Ping, c.Conflict, c.Merge = d, d, d, d, d
 	c.DelegateProtocolMin, c.DelegateProtocolMax, c.DelegateProtocolVersion = 1, 1, 1
 	c.GossipNodes = fanout
 	c.Keyring = g.ring

@@ -111,7 +111,7 @@ func (g *Gossip) others() []string {
 		seeds = append(slices.DeleteFunc(slices.Clone(g.cfg.MoreSeeds()), func(s string) bool { return slices.Contains(seeds, s) }), seeds...)
 	}
 	return slices.DeleteFunc(seeds, func(s string) bool {
-		return s == g.cfg.Listen || s == g.cfg.Advertise || s == g.address.String()
+		return s == g.cfg.Listen || s == g.cfg.Advertise || s == g.advertised().String()
 	})
 }
 

@@ -26,23 +26,22 @@ const (
 
 // transport is memberlist's way to the sockets of a Network.
 type transport struct {
-	network   network.Network
-	routes    *routes
-	diagnosis *diagnosis
-	packets   net.PacketConn
-	listener  net.Listener
-	advertise netip.AddrPort
-	dial      func(address string, timeout time.Duration) (net.Conn, error)
-	packetCh  chan *memberlist.Packet // never closed
-	streamCh  chan net.Conn           // never closed
-	done      chan struct{}           // closed by Shutdown
-	once      sync.Once
-	wg        sync.WaitGroup
-	open      chan struct{} // one token per stream that is open
+	network    network.Network
+	routes     *routes
+	diagnosis  *diagnosis
+	packets    net.PacketConn
+	listener   net.Listener
+	advertised func() netip.AddrPort
+	dial       func(address string, timeout time.Duration) (net.Conn, error)
+	packetCh   chan *memberlist.Packet // never closed
+	streamCh   chan net.Conn           // never closed
+	done       chan struct{}           // closed by close
+	wg         sync.WaitGroup
+	open       chan struct{} // one token per stream that is open
 }
 
 func (t *transport) start() {
-	t.packets = withSource(t.packets, t.advertise.Addr())
+	t.packets = withSource(t.packets, t.advertised().Addr())
 	t.open = make(chan struct{}, streamsMax)
 	t.wg.Go(t.readPackets)
 	t.wg.Go(t.accept)
@@ -127,7 +126,7 @@ func (s *stream) Close() error {
 }
 
 func (t *transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
-	return net.IP(t.advertise.Addr().AsSlice()), int(t.advertise.Port()), nil
+	return net.IP(t.advertised().Addr().AsSlice()), int(t.advertised().Port()), nil
 }
 
 func (t *transport) WriteTo(b []byte, address string) (time.Time, error) {
@@ -168,14 +167,14 @@ func (c dialed) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (t *transport) Shutdown() error {
-	t.once.Do(func() {
-		close(t.done)
-		t.packets.Close()
-		t.listener.Close()
-	})
+// Shutdown leaves the sockets open for the next memberlist.
+func (t *transport) Shutdown() error { return nil }
+
+func (t *transport) close() {
+	close(t.done)
+	t.packets.Close()
+	t.listener.Close()
 	t.wg.Wait()
-	return nil
 }
 
 // refusals are the lines of memberlist's log that mean input it did not believe: it has no other way to say so. A test

@@ -12,7 +12,6 @@ import (
 	"rotunda"
 	"rotunda/client/rtc"
 	"rotunda/control/eventlog"
-	"rotunda/node/drain"
 )
 
 const (
@@ -132,7 +131,7 @@ func (h *history) disturbed(during period, by cause) (p period, ok bool) {
 		for _, other := range h.faults {
 			e := other.effect()
 			if f.cause&dnsFails != 0 && f.cause&unreachable != 0 && other.cause == dnsFails {
-				e.to = e.to.Add(addressNoticedWithin + drain.TerminateTimeout + startMax) // the node restarts when DNS is right again
+				e.to = e.to.Add(addressNoticedWithin)
 			}
 			if other.cause&(by|logDown|diskFails|f.cause&dnsFails) != 0 && e.overlaps(p) && e.to.After(p.to) {
 				p.to = e.to
