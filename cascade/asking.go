@@ -9,6 +9,7 @@ import (
 	"rotunda/cascade/ask"
 	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
+	"rotunda/internal/wait"
 )
 
 // AskMax and AnswerMax are the longest question and the longest answer, in octets.
@@ -192,10 +193,10 @@ func (m *Mesh) doAsks(now time.Time, actions []ask.Action) {
 				continue
 			}
 			m.asking.jobs = append(m.asking.jobs, a)
-			token(m.asking.work)
+			wait.Notify(m.asking.work)
 		case ask.Join: // one for a round at most, so bounded
 			m.asking.jobs = append(m.asking.jobs, a)
-			token(m.asking.work)
+			wait.Notify(m.asking.work)
 		case ask.Tell:
 			if c := m.asking.asks[a.Local]; c != nil {
 				delete(m.asking.asks, a.Local)
@@ -207,7 +208,7 @@ func (m *Mesh) doAsks(now time.Time, actions []ask.Action) {
 			panic("cascade: unknown query action")
 		}
 	}
-	token(m.asking.wake)
+	wait.Notify(m.asking.wake)
 }
 
 // sendAsk queues a question or an answer; what cannot be queued is waited for in vain, and no longer than anything else.

@@ -86,7 +86,7 @@ func (d *delayedConn) WriteTo(b []byte, to net.Addr) (int, error) {
 		heap.Push(&d.queue, departure{time.Now().Add(wait), d.count, append(kept[:0], b...), to})
 	}
 	d.mu.Unlock()
-	token(d.wake)
+	wait.Notify(d.wake)
 	return len(b), nil
 }
 

@@ -37,6 +37,7 @@ import (
 	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
 	"rotunda/internal/network"
+	"rotunda/internal/wait"
 	"rotunda/metrics"
 )
 
@@ -229,7 +230,7 @@ func (m *Mesh) look() int {
 	if changed {
 		m.overlays = nil
 		m.spread(time.Now())
-		token(m.disturbed)
+		wait.Notify(m.disturbed)
 	}
 	if drained { // it waits for those who pull from it
 		m.replan(time.Now(), true)
@@ -270,11 +271,4 @@ func drains(before, now []rotunda.Member) bool {
 	return slices.ContainsFunc(now, func(n rotunda.Member) bool {
 		return n.State == rotunda.Draining && slices.ContainsFunc(before, func(old rotunda.Member) bool { return old.ID == n.ID && old.State != rotunda.Draining })
 	})
-}
-
-func token(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

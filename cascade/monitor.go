@@ -42,7 +42,7 @@ func NewMonitor(m *Mesh, log func() bool) *Monitor {
 func (o *Monitor) Partition() plan.Partition { return *o.m.partition.Load() }
 
 // Check requests a new round of probes that begins after the call. It does not block.
-func (o *Monitor) Check() { token(o.urgent) }
+func (o *Monitor) Check() { wait.Notify(o.urgent) }
 
 // Run probes the members whenever a round is due, until ctx ends.
 func (o *Monitor) Run(ctx context.Context) error {

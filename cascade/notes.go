@@ -11,6 +11,7 @@ import (
 	"rotunda"
 	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
+	"rotunda/internal/wait"
 )
 
 // NoteMax is the longest note, in octets.
@@ -103,10 +104,7 @@ func (m *Mesh) tree(k relay.Key) *tree {
 	if t == nil {
 		t = &tree{parts: map[relay.Out][]byte{}, told: map[relay.Out]uint64{}}
 		m.trees[k] = t
-		select {
-		case m.planted <- struct{}{}:
-		default: // sumUp has not looked since the last one
-		}
+		wait.Notify(m.planted)
 	}
 	return t
 }

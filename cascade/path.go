@@ -1,5 +1,7 @@
 package cascade
 
+import "rotunda/internal/wait"
+
 // OnPath has f called with whether the stream has a working way to here: one that has brought a frame and has neither
 // broken since nor been silent for 0.1 s, heartbeats and all. It is called soon with what is so now, and then at each change, never twice at a time, as long as the subscription
 // lives. False means that nothing can come at present, not that nobody speaks: a pause keeps its way. It does not say
@@ -21,7 +23,7 @@ func (s *Subscription) OnPath(f func(working bool)) {
 	m.mu.Lock()
 	m.judged[w] = struct{}{}
 	m.mu.Unlock()
-	token(m.wake)
+	wait.Notify(m.wake)
 }
 
 // judge finds out anew whether w has a working way, and has those who asked told. Called with m.mu held.
@@ -30,7 +32,7 @@ func (m *Mesh) judge(w *want) {
 	if working != w.working {
 		w.working = working
 		m.judged[w] = struct{}{}
-		token(m.wake)
+		wait.Notify(m.wake)
 	}
 }
 

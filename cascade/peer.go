@@ -12,6 +12,7 @@ import (
 	"rotunda/cascade/relay"
 	"rotunda/cascade/retry"
 	"rotunda/cascade/wire"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -62,7 +63,7 @@ func (p *peer) failed() bool { return p.link == nil && p.avoid.After(p.downAt) }
 func (m *Mesh) requestLink(p *peer, now time.Time) {
 	if p.link == nil && !p.dialling && !now.Before(p.avoid) {
 		p.wanted = true
-		token(m.wake)
+		wait.Notify(m.wake)
 	}
 }
 
@@ -150,7 +151,7 @@ func (m *Mesh) renew() {
 		p.renew = p.link != nil && !m.endpoint.Believes(p.link) && !(m.endpoint.AcceptsUntilExpiry(p.link) && m.gossip.Certificate(p.id) != nil)
 	}
 	m.mu.Unlock()
-	token(m.wake)
+	wait.Notify(m.wake)
 }
 
 // adopt puts l into the table. Of two links to one peer, dialled from both ends at once, the one that the node with the
@@ -247,7 +248,7 @@ func (m *Mesh) hold(p *peer, now time.Time) {
 	}
 	p.hold = retry.Hold(f)
 	p.avoid = now.Add(p.hold)
-	token(m.disturbed)
+	wait.Notify(m.disturbed)
 }
 
 // portHandler takes what one link brings.

@@ -8,6 +8,7 @@ import (
 	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
 	"rotunda/internal/rendezvous"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -41,7 +42,7 @@ func (s *Subscription) SetSpare(spare bool) {
 // rerank requests a new ranking of the streams. It does not block.
 func (m *Mesh) rerank() {
 	if !m.rankStale.Swap(true) {
-		token(m.wake)
+		wait.Notify(m.wake)
 	}
 }
 

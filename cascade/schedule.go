@@ -13,6 +13,7 @@ import (
 	"rotunda/cascade/plan"
 	"rotunda/cascade/relay"
 	"rotunda/cascade/retry"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -31,7 +32,7 @@ const (
 func (m *Mesh) planAt(w *want, at time.Time) {
 	w.due = at
 	m.due[w] = struct{}{}
-	token(m.wake)
+	wait.Notify(m.wake)
 }
 
 // plan asks for w along the path that is best now; without one it tries again later. Called with m.mu held.

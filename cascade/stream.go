@@ -11,6 +11,7 @@ import (
 	"rotunda/cascade/relay"
 	"rotunda/cascade/retry"
 	"rotunda/cascade/wire"
+	"rotunda/internal/wait"
 )
 
 // Publication is a stream that this node is the origin of.
@@ -81,7 +82,7 @@ func (p *Publication) Wanted() bool { return p.wanted.Load() }
 // updateWanted copies Wanted from the routing table and announces it. The caller holds m.mu.
 func (p *Publication) updateWanted() {
 	p.wanted.Store(p.stream.Wanted())
-	token(p.changed)
+	wait.Notify(p.changed)
 	if f := p.onWant.Load(); f != nil {
 		(*f)()
 	}
@@ -278,7 +279,7 @@ func (m *Mesh) do(actions []relay.Action) {
 			m.replay(a)
 		case relay.Dial:
 			m.peer(a.Node).wanted = true
-			token(m.wake)
+			wait.Notify(m.wake)
 		case relay.Replan:
 			m.rerank()
 			if w := m.wants[a.Key]; w != nil {

@@ -74,7 +74,7 @@ func (c *Control) Announce(tail eventlog.Tail) {
 	case i < 0 && len(a.tails) < unannouncedMax:
 		a.tails = append(a.tails, tail)
 	}
-	notify(a.wake)
+	wait.Notify(a.wake)
 }
 
 // announceUrgent announces a room if any of its new events is urgent.
@@ -100,7 +100,7 @@ func (a *announcer) next() (streams []announcedStream) {
 		streams = append(streams, announcedStream{t.Stream, t.At.Seq, lastEntries(entries[max(0, len(entries)-announcedHistory):], announcedBytesMax/n)})
 	}
 	if a.tails = slices.Delete(a.tails, 0, n); len(a.tails) > 0 {
-		notify(a.wake)
+		wait.Notify(a.wake)
 	}
 	return streams
 }

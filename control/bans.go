@@ -8,6 +8,7 @@ import (
 	"rotunda"
 	"rotunda/control/lobby"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 )
 
 // hostBans maps each host to the users whom they have banned from all of their rooms. A published value is immutable.
@@ -75,7 +76,7 @@ func (d *directory) indexBans() {
 	}
 	d.bansStale = false
 	d.bans.Store(&bans)
-	notify(d.bansChanged)
+	wait.Notify(d.bansChanged)
 }
 
 func bansOf(e *lobby.Entry) []room.Bar {

@@ -8,6 +8,7 @@ import (
 
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -78,7 +79,7 @@ func (b *batcher) enqueue(cmds ...*pendingCommand) (start bool) {
 			b.crowd = append(b.crowd, p)
 		} else {
 			b.priority = append(b.priority, p)
-			notify(b.priorityAdded)
+			wait.Notify(b.priorityAdded)
 		}
 	}
 	return b.start()

@@ -223,8 +223,5 @@ func (d *directory) tell(c *Control) {
 		}
 	}
 	d.mu.Unlock()
-	select {
-	case d.changed <- struct{}{}:
-	default: // there is a token
-	}
+	wait.Notify(d.changed)
 }

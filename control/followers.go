@@ -71,7 +71,7 @@ func (fs *followers) acquire(ctx context.Context, id rotunda.RoomID) (*follower,
 		f = &follower{id: id, control: fs.c, loaded: make(chan struct{}), gone: newBell(), changed: newBell()}
 		f.batcher.priorityAdded = make(chan struct{}, 1)
 		fs.rooms[id] = f
-		notify(fs.followed)
+		wait.Notify(fs.followed)
 		fs.scheduleRead(f)
 	}
 	f.users++
@@ -114,7 +114,7 @@ func (fs *followers) scheduleRead(f *follower) {
 	if !f.reads {
 		f.reads = true
 		fs.pending = append(fs.pending, f)
-		notify(fs.wake)
+		wait.Notify(fs.wake)
 	}
 }
 

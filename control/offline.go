@@ -295,11 +295,3 @@ func settlementEvents(s *room.State, decisions []OfflineDecision) []room.Event {
 	}
 	return events
 }
-
-// notify sends a signal on c, which has capacity 1, without blocking.
-func notify(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default: // already signaled
-	}
-}

@@ -10,6 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/residency"
+	"rotunda/internal/wait"
 	"rotunda/node/config"
 	"rotunda/node/pki"
 )
@@ -46,10 +47,7 @@ func (n *Node) reloadRegionKeys(id *pki.Node, cfg config.Config) (err error) {
 		if err := k.ring.SetKeys(file.Keys, file.Proof, prove); err != nil {
 			return err
 		}
-		select {
-		case k.changed <- struct{}{}:
-		default:
-		}
+		wait.Notify(k.changed)
 	}
 	k.file, k.prove = file, prove
 	return nil

@@ -14,6 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/internal/fields"
+	"rotunda/internal/wait"
 )
 
 // A node needs each member's certificate before it can verify the member's record. In a small mesh, it sends the member a hello
@@ -84,7 +85,7 @@ func (g *Gossip) receive(ml *memberlist.Memberlist, m message) {
 		changed = g.acceptRelayed(h) || changed
 	}
 	if changed {
-		token(g.changed)
+		wait.Notify(g.changed)
 	}
 	if m.returned != nil {
 		g.overtake(m.returned, m.relayed)
@@ -128,7 +129,7 @@ func (g *Gossip) accept(h hello) bool {
 		e.raw = nil
 		g.dropped(dropForged)
 	}
-	token(g.changed)
+	wait.Notify(g.changed)
 	return true
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/clock"
+	"rotunda/internal/wait"
 )
 
 // Reasons of rotunda_gossip_dropped_total.
@@ -153,7 +154,7 @@ func (g *Gossip) repeated(id rotunda.NodeID, address netip.AddrPort, raw []byte)
 	}
 	if e.suspect { // it objects
 		e.suspect = false
-		token(g.changed)
+		wait.Notify(g.changed)
 	}
 	return true
 }
@@ -215,13 +216,13 @@ func (g *Gossip) update(r record, raw []byte, address netip.AddrPort) error {
 	g.setAddress(e, address, r.member)
 	g.received++
 	if e.waiting() || e.moved || e.old && g.schedule.announced.member.Info.Known {
-		token(g.wake)
+		wait.Notify(g.wake)
 	}
 	routine := listed && before.State == e.member.State && before.Addresses == e.member.Addresses && before.Capability == e.member.Capability
 	if routine && g.large() {
 		g.unreported = true
 	} else if e.believed {
-		token(g.changed)
+		wait.Notify(g.changed)
 	}
 	return nil
 }
@@ -279,10 +280,10 @@ func (g *Gossip) state(n *memberlist.Node, gone bool) {
 		g.publishClocks()
 	}
 	if e.believed && e.state() != before {
-		token(g.changed)
+		wait.Notify(g.changed)
 	}
 	if e.moved || e.owed || e.waiting() {
-		token(g.wake)
+		wait.Notify(g.wake)
 	}
 }
 
@@ -299,7 +300,7 @@ func (g *Gossip) suspected(id rotunda.NodeID) {
 	}
 	if e := g.entries[id]; e != nil && !e.gone && time.Since(e.movedAt) > probeMax { // an earlier probe went to the old address
 		e.suspect, e.unresolved = true, true
-		token(g.changed)
+		wait.Notify(g.changed)
 	}
 }
 
@@ -376,7 +377,7 @@ func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payl
 	}
 	if fresh {
 		if e.suspect || !g.large() {
-			token(g.changed)
+			wait.Notify(g.changed)
 		}
 		e.member.Coordinate, e.suspect, e.rtt = c, false, smoothRTT(e.rtt, rtt)
 	}

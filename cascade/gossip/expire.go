@@ -6,6 +6,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/peerauth"
+	"rotunda/internal/wait"
 )
 
 // DropExpired removes the autoscaled members whose certificates have expired, and returns the expiry times of the other
@@ -31,7 +32,7 @@ func (g *Gossip) DropExpired(now time.Time, refresh time.Duration) map[rotunda.N
 		}
 		if leaf.NotAfter.Sub(now) < refresh && g.expiring(id, der, now.After(leaf.NotAfter)) {
 			g.log.Info("removed an autoscaled node whose certificate has expired", "peer", id)
-			token(g.changed)
+			wait.Notify(g.changed)
 		}
 	}
 	return valid

@@ -42,6 +42,7 @@ import (
 	"rotunda/cascade/clock"
 	"rotunda/cascade/peerauth"
 	"rotunda/internal/network"
+	"rotunda/internal/wait"
 	"rotunda/metrics"
 )
 
@@ -251,7 +252,7 @@ func (g *Gossip) SetHealth(h rotunda.Health) {
 	g.self.Health = h
 	g.mu.Unlock()
 	if urgent {
-		token(g.wake)
+		wait.Notify(g.wake)
 	}
 }
 
@@ -262,7 +263,7 @@ func (g *Gossip) SetInfo(info rotunda.NodeInfo) {
 	g.self.Info = info
 	g.mu.Unlock()
 	if changed {
-		token(g.wake)
+		wait.Notify(g.wake)
 	}
 }
 
@@ -271,7 +272,7 @@ func (g *Gossip) SetControl(control bool) {
 	g.mu.Lock()
 	g.self.Control = control
 	g.mu.Unlock()
-	token(g.wake)
+	wait.Notify(g.wake)
 }
 
 // SetDraining says whether this node takes new work. It is told to the others at once.
@@ -282,15 +283,8 @@ func (g *Gossip) SetDraining(draining bool) {
 		g.self.State = rotunda.Draining
 	}
 	g.mu.Unlock()
-	token(g.wake)
-	token(g.changed)
-}
-
-func token(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	wait.Notify(g.wake)
+	wait.Notify(g.changed)
 }
 
 // Members returns a new slice of the known members, including this node, sorted by ID.

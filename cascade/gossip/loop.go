@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rotunda"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -69,7 +70,7 @@ func (g *Gossip) tick(now time.Time, minor bool) {
 	}
 	if g.tickedAt = now; g.unreported || minor && g.large() {
 		g.unreported = false
-		token(g.changed)
+		wait.Notify(g.changed)
 	}
 }
 
@@ -169,7 +170,7 @@ func (g *Gossip) forget(now time.Time) {
 		g.vivaldi.ForgetNode(string(id))
 	}
 	if len(gone) > 0 {
-		token(g.changed)
+		wait.Notify(g.changed)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rotunda"
+	"rotunda/internal/wait"
 )
 
 // rejoinEvery is the minimum time between two state exchanges with the same dead member.
@@ -89,6 +90,6 @@ func (g *Gossip) rejoin(ml *memberlist.Memberlist, id rotunda.NodeID, now time.T
 		g.mu.Lock()
 		e.moved = e.moved && e.address != address
 		g.mu.Unlock()
-		token(g.changed)
+		wait.Notify(g.changed)
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rotunda"
+	"rotunda/internal/wait"
 )
 
 // SetIdentity has this node sign what it says by another certificate of its own, and believe others by other roots. Everybody is
@@ -40,7 +41,7 @@ func (g *Gossip) SetIdentity(certificate tls.Certificate, roots *x509.CertPool) 
 // Reverify removes the members whose certificates are no longer accepted.
 func (g *Gossip) Reverify() {
 	g.disown()
-	token(g.wake)
+	wait.Notify(g.wake)
 }
 
 // Certificate returns the newest accepted certificate of a member, or nil. It may have expired since it was accepted.
@@ -76,7 +77,7 @@ func (g *Gossip) disown() {
 		g.mu.Unlock()
 		g.log.Warn("a member's certificate is no longer trusted", "peer", id)
 	}
-	token(g.changed)
+	wait.Notify(g.changed)
 }
 
 func sameChain(a, b [][]byte) bool { return slices.EqualFunc(a, b, bytes.Equal) }

@@ -7,6 +7,7 @@ import (
 	"rotunda"
 	"rotunda/cascade/wire"
 	"rotunda/internal/compat060"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -93,10 +94,7 @@ func (q *questions) put(list []missed) {
 	q.mu.Lock()
 	q.n += copy(q.list[q.n:], list)
 	q.mu.Unlock()
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
+	wait.Notify(q.wake)
 }
 
 // take appends a datagram with all of them to b and returns how many they are.

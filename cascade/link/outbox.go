@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"rotunda/cascade/wire"
+	"rotunda/internal/wait"
 )
 
 // outbox holds what waits for the control stream: encoded messages in their order, and the newest note of each stream.
@@ -50,12 +51,7 @@ func (o *outbox) note(k noteKey, m wire.Message) bool {
 	return ok
 }
 
-func (o *outbox) ring() {
-	select {
-	case o.wake <- struct{}{}:
-	default:
-	}
-}
+func (o *outbox) ring() { wait.Notify(o.wake) }
 
 // take returns what is to be sent next, empty when nothing waits: all messages and some notes. spare is used for what comes
 // next.

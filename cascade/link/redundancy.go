@@ -1,6 +1,10 @@
 package link
 
-import "time"
+import (
+	"time"
+
+	"rotunda/internal/wait"
+)
 
 // lateMax is how long after its time a copy is still worth sending.
 const lateMax = 10 * time.Millisecond
@@ -28,10 +32,7 @@ func (r *ring) ask(now time.Time, m missed) {
 	wants := r.wants > 0
 	r.mu.Unlock()
 	if wants {
-		select {
-		case r.wake <- struct{}{}:
-		default:
-		}
+		wait.Notify(r.wake)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"rotunda"
 	"rotunda/cascade/congestion"
 	"rotunda/cascade/wire"
+	"rotunda/internal/wait"
 	"rotunda/metrics"
 )
 
@@ -106,10 +107,7 @@ func (r *ring) push(now time.Time, a wire.Alias, rank wire.Rank, f *rotunda.Fram
 	if full {
 		r.dropped.With(dropQueueFull).Inc()
 	}
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	wait.Notify(r.wake)
 }
 
 // demand describes the frames that were pushed. Rates are per second, and sizes are bytes with headers.

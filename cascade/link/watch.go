@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rotunda/cascade/wire"
+	"rotunda/internal/wait"
 )
 
 // signals carries events from the link's other goroutines to watch. See observation for their meaning.
@@ -18,12 +19,7 @@ type signals struct {
 	wake chan struct{} // capacity 1; makes watch read the signals before its next tick. Never closed
 }
 
-func (s *signals) notify() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
+func (s *signals) notify() { wait.Notify(s.wake) }
 
 // sentFrames records that the writer has sent frames.
 func (s *signals) sentFrames() {

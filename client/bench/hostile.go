@@ -12,6 +12,8 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/pion/stun/v4"
+
+	"rotunda/internal/wait"
 )
 
 // Attack is an attack on the media port. It goes only to the address in the endpoint's answer, while the load listens.
@@ -260,10 +262,7 @@ func (a *assault) halfOpenOne(ctx context.Context, r *Assault) {
 	reader.Go(func() {
 		s.receive(func(b []byte) {
 			if stun.IsMessage(b) && own.answered(b, id) {
-				select {
-				case checked <- struct{}{}:
-				default:
-				}
+				wait.Notify(checked)
 			}
 		})
 	})

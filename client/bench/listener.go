@@ -11,6 +11,7 @@ import (
 	"github.com/pion/stun/v4"
 
 	"rotunda"
+	"rotunda/internal/wait"
 	"rotunda/node/audio/opus/packet"
 	ownrtp "rotunda/node/media/rtp"
 )
@@ -103,10 +104,7 @@ func (c *crowd) receive(i int, b []byte, now time.Duration) {
 func (c *crowd) stun(l *listener, b []byte, now time.Duration) {
 	if j := l.joining.Load(); j != nil && l.session.answered(b, j.check) {
 		l.agreed = now
-		select {
-		case j.paths <- struct{}{}:
-		default:
-		}
+		wait.Notify(j.paths)
 		return
 	}
 	if l.session.answered(b, l.consent) {

@@ -66,10 +66,7 @@ func New(c *control.Control, p *people.Store) *Registry {
 // SetTrust sets the function that reports whether a token's key is still trusted. Run then ends the leases of other tokens.
 func (r *Registry) SetTrust(trusts func(token.Claims) bool) {
 	r.trusts.Store(&trusts)
-	select {
-	case r.trustChange <- struct{}{}:
-	default:
-	}
+	wait.Notify(r.trustChange)
 }
 
 // Open registers access to a room, or returns why it is not allowed. s is the state on which the caller has admitted the

@@ -117,12 +117,7 @@ func (l *Ledger) flushIfDue(now time.Time, n Name) {
 	}
 }
 
-func (l *Ledger) notify() {
-	select {
-	case l.wake <- struct{}{}:
-	default: // a wake-up is already pending
-	}
-}
+func (l *Ledger) notify() { wait.Notify(l.wake) }
 
 // Spent returns the mesh's spent budgets in order of their names. It does not block.
 func (l *Ledger) Spent() []Status {

@@ -17,6 +17,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/atomicfile"
+	"rotunda/internal/wait"
 )
 
 // Config defines how decisions are sent to other nodes and where they are stored. All functions are required.
@@ -153,12 +154,7 @@ func (o *Outbox) Broadcast(seal Seal) {
 }
 
 // Wake notifies Run that there is new work.
-func (o *Outbox) Wake() {
-	select {
-	case o.wake <- struct{}{}:
-	default: // a wake-up is already pending
-	}
-}
+func (o *Outbox) Wake() { wait.Notify(o.wake) }
 
 // Log gives the outbox access to the control log. The package that interprets the decisions provides it.
 type Log struct {

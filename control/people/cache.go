@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"rotunda"
+	"rotunda/internal/wait"
 )
 
 // cacheMax is the number of users whose row a node remembers, including users without one. It is several times the number
@@ -66,10 +67,7 @@ func (c *cache) want(u rotunda.UserID) {
 	if len(c.wanted) < cacheMax {
 		c.wanted[u] = struct{}{}
 	}
-	select {
-	case c.wake <- struct{}{}:
-	default: // a wake-up is already pending
-	}
+	wait.Notify(c.wake)
 }
 
 // takeWanted returns the users whose rows still need a background read.

@@ -243,12 +243,7 @@ func (s *Store) apply(st *State, e eventlog.Entry) {
 }
 
 // tell says that there may be somebody more to refuse.
-func (s *Store) tell() {
-	select {
-	case s.changed <- struct{}{}:
-	default: // there is a token already
-	}
-}
+func (s *Store) tell() { wait.Notify(s.changed) }
 
 type keyOf struct{}
 

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"rotunda/internal/english"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -244,12 +245,7 @@ func (c *Cache) ownAddresses(needed bool) []netip.Addr {
 	return withoutLoopback(own)
 }
 
-func (c *Cache) markChanged() {
-	select {
-	case c.changed <- struct{}{}:
-	default:
-	}
-}
+func (c *Cache) markChanged() { wait.Notify(c.changed) }
 
 // refreshListed starts the lookups that are due.
 func (c *Cache) refreshListed() {

@@ -32,8 +32,8 @@ func TestBackoff(t *testing.T) {
 	b := Backoff{Min: time.Second, Max: 5 * time.Second}
 	for range 2 {
 		for i, want := range []time.Duration{1, 2, 4, 5, 5} {
-			if got := b.Next(); got != want*time.Second {
-				t.Errorf("delay %d = %v, want %v", i, got, want*time.Second)
+			if got := b.Next(); got >= want*time.Second || got < want*time.Second*2/3 {
+				t.Errorf("delay %d = %v, want up to a third less than %v", i, got, want*time.Second)
 			}
 		}
 		b.Reset()

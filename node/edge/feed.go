@@ -66,10 +66,7 @@ func (e *edgeState) send(u update) {
 		return
 	}
 	e.feed.updates = append(e.feed.updates, u)
-	select {
-	case e.feed.ready <- struct{}{}:
-	default: // a signal is already pending
-	}
+	wait.Notify(e.feed.ready)
 }
 
 func (e *edgeState) disconnect() {
@@ -83,10 +80,7 @@ func (e *edgeState) disconnect() {
 func (g *Gateway) edge(id rotunda.NodeID) *edgeState {
 	if g.edges[id] == nil {
 		g.edges[id] = &edgeState{rooms: map[rotunda.RoomID]*subscription{}}
-		select {
-		case g.wake <- struct{}{}:
-		default: // a wake-up is already pending
-		}
+		wait.Notify(g.wake)
 	}
 	return g.edges[id]
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"rotunda/internal/wait"
 	"rotunda/node/tlsreload"
 )
 
@@ -31,12 +32,7 @@ func (s *Service) watchTokens(ctx context.Context, tokens *Tokens) {
 	}
 }
 
-func (s *Service) tokensChanged() {
-	select {
-	case s.changed <- struct{}{}:
-	default:
-	}
-}
+func (s *Service) tokensChanged() { wait.Notify(s.changed) }
 
 // Expiries returns when the pools' tokens stop admitting new machines.
 func (s *Service) Expiries(now time.Time) []tlsreload.Expiry {

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rotunda/internal/wait"
 	"rotunda/internal/watchdog"
 	"rotunda/node/media/egress"
 	"rotunda/node/media/rtp"
@@ -80,12 +81,7 @@ func newShard(s *Server, index int) *shard {
 	return sh
 }
 
-func (sh *shard) signal() {
-	select {
-	case sh.wake <- struct{}{}:
-	default:
-	}
-}
+func (sh *shard) signal() { wait.Notify(sh.wake) }
 
 func (sh *shard) order(o order) {
 	sh.mu.Lock()

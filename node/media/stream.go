@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"rotunda/internal/wait"
 	"rotunda/internal/watchdog"
 )
 
@@ -75,12 +76,7 @@ func (c *stream) put(b []byte) (dropped bool) {
 	return dropped
 }
 
-func (c *stream) signal() {
-	select {
-	case c.ready <- struct{}{}:
-	default:
-	}
-}
+func (c *stream) signal() { wait.Notify(c.ready) }
 
 // take appends everything that waits to b. ok is false if the connection is closed or has nothing more to write.
 func (c *stream) take(b []byte) (_ []byte, ok bool) {

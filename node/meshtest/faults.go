@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rotunda/internal/network/memnet"
+	"rotunda/internal/wait"
 	"rotunda/node/internal/timer"
 )
 
@@ -252,10 +253,7 @@ func (n *Node) newTimer(ctx context.Context) *timer.Alarm {
 			}
 			time.Sleep(n.mesh.opts.Stalls.remaining(n.host.IP(), time.Now()))
 			_ = n.timers.wait(ctx) // a node that is stopping is no longer frozen
-			select {
-			case held <- struct{}{}:
-			default:
-			}
+			wait.Notify(held)
 		}
 	}()
 	return alarm

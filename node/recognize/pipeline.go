@@ -107,10 +107,7 @@ func (p *Pipeline) enqueue(user rotunda.UserID, s *speaker, chunks []Chunk) {
 	for _, c := range chunks {
 		if s.backlog == nil {
 			s.backlog, s.started = make(chan Chunk, backlogFrames), false
-			select {
-			case p.wake <- struct{}{}:
-			default:
-			}
+			wait.Notify(p.wake)
 		}
 		for full := len(s.backlog) == backlogFrames; full; {
 			select {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/wait"
 	"rotunda/internal/watchdog"
 	"rotunda/metrics"
 	"rotunda/node/internal/tasks"
@@ -95,10 +96,7 @@ func (w *tapWorker) enqueueFrame(push func(*tap.Router)) {
 // enqueue requires w.mu.
 func (w *tapWorker) enqueue(do func(*tap.Router)) {
 	w.queue = append(w.queue, do)
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	wait.Notify(w.wake)
 }
 
 // take returns the queue and replaces it with spare. If the queue is empty and idle is set, the worker must stop, and ok

@@ -8,6 +8,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/access"
 	"rotunda/control/auth/token"
+	"rotunda/internal/wait"
 	"rotunda/node/media/audiosocket"
 	"rotunda/node/media/egress"
 	"rotunda/node/rooms/desired"
@@ -169,10 +170,7 @@ func (r *server) updateTap(p *player) {
 		from.Kind = tap.Mix
 	}
 	r.routeTap(t, from)
-	select {
-	case t.changed <- struct{}{}:
-	default:
-	}
+	wait.Notify(t.changed)
 }
 
 // routeTap requires r.mu.

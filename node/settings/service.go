@@ -112,13 +112,6 @@ func New(cfg Config) *Service {
 
 func (s *State) applied() join.Applied { return join.Applied{Version: s.Version, Time: s.Time} }
 
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // Reloaded must be called after each successful reload.
 func (s *Service) Reloaded(cfg config.Config) {
 	s.restart.Store(new(restartKeys(s.cfg.Config, cfg)))
@@ -128,7 +121,7 @@ func (s *Service) Reloaded(cfg config.Config) {
 	if own, err := s.cfg.Dir.own(); err == nil { // otherwise the file has just changed again
 		s.own.Store(&own)
 	}
-	signal(s.wake)
+	wait.Notify(s.wake)
 }
 
 // Run keeps the node's files current until ctx ends. It returns ErrRemoved if the node must stop.
@@ -200,7 +193,7 @@ func (s *Service) Follow(ctx context.Context, log eventlog.Log) error {
 	table := log.Table(join.Stream)
 	s.table.Store(&table)
 	for ok := true; ok; ok = wait.Sleep(ctx, retryFirst) {
-		_ = table.Watch(ctx, rowKey, func([]eventlog.RowChange) { signal(s.wake) }) // sync reports an unavailable log
+		_ = table.Watch(ctx, rowKey, func([]eventlog.RowChange) { wait.Notify(s.wake) }) // sync reports an unavailable log
 	}
 	return nil
 }

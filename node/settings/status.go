@@ -13,6 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/internal/peercall"
+	"rotunda/internal/wait"
 	"rotunda/node/config"
 	"rotunda/node/join"
 )
@@ -142,10 +143,10 @@ func (s *Service) follow(o Order) Status {
 		if s.wanted.Store(&o.Fetch); s.cfg.Pool != nil {
 			s.cfg.Pool.Wake()
 		}
-		signal(s.wake)
+		wait.Notify(s.wake)
 	}
 	if o.Trust && !s.trusting.Load() && status.OldTrust {
-		signal(s.trust)
+		wait.Notify(s.trust)
 	}
 	if o.Restart.Equal(s.began) {
 		if err := s.prepareRestart(); err != nil {

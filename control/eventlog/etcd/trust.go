@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"rotunda/internal/textfile"
+	"rotunda/internal/wait"
 )
 
 // etcd reads its certificate for each connection, but its CAs only once. New CAs therefore need a new session.
@@ -39,10 +40,7 @@ func (l *Log) ReloadTrust(ctx context.Context) error {
 		return fmt.Errorf("cannot restart the control log: %s", problem)
 	}
 	l.reloading.Store(true)
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
+	wait.Notify(l.wake)
 	for {
 		if !l.reloading.Load() {
 			if s := l.session.Load(); s.server == nil || s.wasReady() {

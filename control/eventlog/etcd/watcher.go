@@ -11,6 +11,8 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3rpc"
 	"go.etcd.io/etcd/server/v3/proxy/grpcproxy/adapter"
 	"google.golang.org/grpc"
+
+	"rotunda/internal/wait"
 )
 
 // inProcess returns a client that calls the server directly. etcd's own in-process client deadlocks when many watches
@@ -63,10 +65,7 @@ func (s *queuedStream) Send(r *etcdserverpb.WatchRequest) error {
 	s.mu.Lock()
 	s.waiting = append(s.waiting, r)
 	s.mu.Unlock()
-	select {
-	case s.wake <- struct{}{}:
-	default: // a wakeup is already pending
-	}
+	wait.Notify(s.wake)
 	return nil
 }
 

@@ -16,6 +16,7 @@ import (
 	"rotunda/cascade"
 	"rotunda/control/caption"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 	"rotunda/node/feature"
 	"rotunda/node/rooms"
 )
@@ -79,14 +80,14 @@ func (sv *service) follow(ctx context.Context, id rotunda.RoomID, fn func(*room.
 	c.mu.Lock()
 	c.readers[wake] = struct{}{}
 	c.mu.Unlock()
-	notify(c.changed)
+	wait.Notify(c.changed)
 	sv.host.Metrics.CaptionReaders.Add(1)
 	defer func() {
 		sv.host.Metrics.CaptionReaders.Add(-1)
 		c.mu.Lock()
 		delete(c.readers, wake)
 		c.mu.Unlock()
-		notify(c.changed)
+		wait.Notify(c.changed)
 	}()
 	for {
 		s := c.snapshot.Load()
@@ -98,14 +99,6 @@ func (sv *service) follow(ctx context.Context, id rotunda.RoomID, fn func(*room.
 			return ctx.Err()
 		case <-wake:
 		}
-	}
-}
-
-// notify puts a token in a channel of capacity 1, unless it has one.
-func notify(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }
 
@@ -125,13 +118,13 @@ func (c *roomCaptions) update(s *room.State) {
 		c.history = caption.History{}
 	}
 	c.share()
-	notify(c.changed)
+	wait.Notify(c.changed)
 }
 
 // share makes the current state and history visible to readers. The caller holds c.mu.
 func (c *roomCaptions) share() {
 	c.snapshot.Store(&captionSnapshot{c.state, c.history})
-	notify(c.unread)
+	wait.Notify(c.unread)
 }
 
 // wakeReaders wakes all readers after each change, until ctx ends.
@@ -148,7 +141,7 @@ func (c *roomCaptions) wakeReaders(ctx context.Context) {
 		c.mu.Unlock()
 		for batch := range slices.Chunk(readers, captionWakeBatch) {
 			for _, wake := range batch {
-				notify(wake)
+				wait.Notify(wake)
 			}
 			runtime.Gosched()
 		}

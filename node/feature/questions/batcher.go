@@ -55,10 +55,7 @@ func (b *batcher[T]) submit(ctx context.Context, v T) error {
 	if full {
 		return api.ErrOverloaded
 	}
-	select {
-	case b.added <- struct{}{}:
-	default:
-	}
+	wait.Notify(b.added)
 	timeout := time.NewTimer(submitTimeout)
 	defer timeout.Stop()
 	select {

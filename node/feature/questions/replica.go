@@ -80,10 +80,7 @@ func (r *replica) noteChanges(changes []eventlog.RowChange) {
 		r.stale, r.changed = true, map[string]bool{}
 	}
 	r.mu.Unlock()
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	wait.Notify(r.wake)
 }
 
 // follow reads the rows that the watch reports, until ctx ends.

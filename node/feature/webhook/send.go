@@ -16,6 +16,7 @@ import (
 	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
 	"rotunda/internal/dependency"
+	"rotunda/internal/wait"
 	"rotunda/node/feature/webhook/queue"
 )
 
@@ -209,12 +210,7 @@ func (p *sender) addKnown(head eventlog.Head) bool {
 	return true
 }
 
-func (p *sender) wakeUp() {
-	select {
-	case p.wake <- struct{}{}:
-	default: // a wakeup is already pending
-	}
-}
+func (p *sender) wakeUp() { wait.Notify(p.wake) }
 
 // dispatch starts the deliveries that are due, for several rooms concurrently.
 func (p *sender) dispatch(ctx context.Context) error {

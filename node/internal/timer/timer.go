@@ -3,7 +3,11 @@
 // nothing for a time-out, and something for what happens fifty times a second in every room.
 package timer
 
-import "time"
+import (
+	"time"
+
+	"rotunda/internal/wait"
+)
 
 // Alarm rings once each time that it is set. It belongs to one goroutine.
 type Alarm struct {
@@ -30,10 +34,7 @@ func NewRuntime() *Alarm { return newAlarm(newRuntimeClock) }
 func newAlarm(newClock func(ring func()) clock) *Alarm {
 	c := make(chan struct{}, 1)
 	return &Alarm{C: c, clock: newClock(func() {
-		select {
-		case c <- struct{}{}:
-		default:
-		}
+		wait.Notify(c)
 	})}
 }
 

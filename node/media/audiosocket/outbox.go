@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"rotunda/internal/wait"
 	"rotunda/node/media/audiosocket/pacer"
 )
 
@@ -78,7 +79,7 @@ func (o *outbox) push(m message) bool {
 		o.chunks++
 	}
 	o.messages = append(o.messages, m)
-	signal(o.ready)
+	wait.Notify(o.ready)
 	return true
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/coder/websocket"
 	"golang.org/x/time/rate"
 
+	"rotunda/internal/wait"
 	"rotunda/node/media/audiosocket/pacer"
 )
 
@@ -70,7 +71,7 @@ func (r *reader) run(ctx context.Context, conn *websocket.Conn) {
 			r.s.mu.Unlock()
 		default:
 			r.fail(r.handle(kind, r.buf))
-			signal(r.s.wake)
+			wait.Notify(r.s.wake)
 		}
 		if cap(r.buf) > 2*smallMessageMax {
 			r.buf = nil
@@ -186,7 +187,7 @@ func (s *Session) enqueue(push func() error) error {
 		s.dropAudio()
 		return nil
 	}
-	signal(s.wake)
+	wait.Notify(s.wake)
 	return push()
 }
 

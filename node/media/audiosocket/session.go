@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/wait"
 	"rotunda/node/media/audiosocket/pacer"
 	"rotunda/node/media/ingest"
 )
@@ -115,7 +116,7 @@ func (s *Session) SetState(state State) {
 	if before.CanSpeak && !after.CanSpeak && s.clear() {
 		s.dropped = true
 	}
-	signal(s.wake)
+	wait.Notify(s.wake)
 }
 
 // SetSpeakers sets the other users on stage and notifies the client if they have changed. It keeps the slice.
@@ -215,13 +216,5 @@ func (s *Session) report(e errorBody) {
 	if !slices.Contains(s.reported, e.Code) {
 		s.reported = append(s.reported, e.Code)
 		s.sendEvent("error", e)
-	}
-}
-
-// signal wakes the receiver of c, which has a capacity of 1.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rotunda"
+	"rotunda/internal/wait"
 )
 
 // recorderSet holds the recorders of the rooms that this node is recording.
@@ -68,7 +69,7 @@ func (rs *recorderSet) stop(id rotunda.RoomID) {
 	defer rs.mu.Unlock()
 	if t := rs.recorders[id]; t != nil && !t.stopped {
 		t.stopped = true
-		signal(rs.stopping)
+		wait.Notify(rs.stopping)
 	}
 }
 
@@ -141,14 +142,7 @@ func (rs *recorderSet) observe(id rotunda.RoomID, withdrawn map[rotunda.SSRC]tim
 		return
 	}
 	rs.observed[id] = now
-	signal(rs.observing)
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	wait.Notify(rs.observing)
 }
 
 // listSegments flushes the room's recorder and lists this node's segments that are not empty. The floor's come first,
