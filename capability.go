@@ -8,12 +8,10 @@ type Capability int
 
 const (
 	// CapabilityMin is the capability of ReleaseMin. Gossip refuses a peer that has less.
-	CapabilityMin Capability = 14
-	// CapabilityFields adds the extensible forms of the gossip record, the presence summary and the frame.
-	CapabilityFields Capability = 15
+	CapabilityMin Capability = 15
 	// CapabilityCurrent is the capability of this version.
-	CapabilityCurrent = CapabilityFields
+	CapabilityCurrent = CapabilityMin
 )
 
 // ReleaseMin is the oldest release from which a rolling upgrade is supported.
-const ReleaseMin = "0.6.0"
+const ReleaseMin = "0.7.0"

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rotunda/internal/network"
+	"rotunda/internal/wait"
 )
 
 // delayQueueMax is how many packets are under way at most in an emulated delay; more are dropped, as a router would. It is
@@ -72,8 +73,8 @@ func (m *Mesh) delay(conn net.PacketConn) net.PacketConn {
 
 // WriteTo sends b now or in a while; it reports success either way.
 func (d *delayedConn) WriteTo(b []byte, to net.Addr) (int, error) {
-	wait := d.towards(to)
-	if wait <= 0 {
+	delay := d.towards(to)
+	if delay <= 0 {
 		return d.PacketConn.WriteTo(b, to)
 	}
 	d.mu.Lock()
@@ -83,7 +84,7 @@ func (d *delayedConn) WriteTo(b []byte, to net.Addr) (int, error) {
 			kept, d.spare = d.spare[n-1], d.spare[:n-1]
 		}
 		d.count++
-		heap.Push(&d.queue, departure{time.Now().Add(wait), d.count, append(kept[:0], b...), to})
+		heap.Push(&d.queue, departure{time.Now().Add(delay), d.count, append(kept[:0], b...), to})
 	}
 	d.mu.Unlock()
 	wait.Notify(d.wake)

@@ -55,7 +55,7 @@ func NewOverlay(self rotunda.Member, members []rotunda.Member) (o Overlay) {
 		at := slices.IndexFunc(places, func(p place) bool { return p.member == &self })
 		for i := 1; i < len(places); i++ {
 			m := places[(at+i)%len(places)].member
-			o.rings[ring] = append(o.rings[ring], Node{m.ID, m.Edge, m.State == rotunda.Suspect, m.Capability < rotunda.CapabilityFields})
+			o.rings[ring] = append(o.rings[ring], Node{m.ID, m.Edge, m.State == rotunda.Suspect, m.Capability < rotunda.CapabilityMin})
 		}
 	}
 	return o

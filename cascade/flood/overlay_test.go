@@ -15,7 +15,7 @@ func members(r *rand.Rand, n int) (all []rotunda.Member) {
 	for i := range n {
 		all = append(all, rotunda.Member{
 			ID: rotunda.NodeID(fmt.Sprintf("n%d-%d", i, r.Uint32())), Region: rotunda.Region(fmt.Sprint("r", i%(1+n/10))),
-			State: rotunda.Alive, Capability: rotunda.CapabilityFields,
+			State: rotunda.Alive, Capability: rotunda.CapabilityMin,
 		})
 	}
 	return all
@@ -28,7 +28,7 @@ func broadcast(all []rotunda.Member, view func(self int) []rotunda.Member, lost 
 	hops := map[rotunda.NodeID]int{all[0].ID: 0}
 	for queue := []int{0}; len(queue) > 0; queue = queue[1:] {
 		self := all[queue[0]]
-		if depth = hops[self.ID]; self.Capability < rotunda.CapabilityFields {
+		if depth = hops[self.ID]; self.Capability < rotunda.CapabilityMin {
 			continue
 		}
 		for _, n := range flood.NewOverlay(self, view(queue[0])).Neighbors(func(id rotunda.NodeID) bool { return lost[id] }) {
@@ -72,7 +72,7 @@ func TestOverlayReachesAllSurvivors(t *testing.T) {
 		for i := 1; i < len(all); i++ {
 			lost[all[i].ID] = r.Float64() < loss
 			if r.Float64() < old {
-				all[i].Capability = rotunda.CapabilityMin
+				all[i].Capability = rotunda.CapabilityMin - 1
 			}
 		}
 		copies, _ := broadcast(all, func(int) []rotunda.Member { return all }, lost)

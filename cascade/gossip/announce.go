@@ -177,7 +177,7 @@ func (g *Gossip) takeCensus() census {
 // even before its record is verified, because it sends its certificate only to nodes whose records it has accepted.
 func (g *Gossip) current(c census) rotunda.Member {
 	m := g.self
-	if m.Info.Known = true; c.old || m.Capability < rotunda.CapabilityFields {
+	if m.Info.Known = true; c.old || m.Capability < rotunda.CapabilityMin {
 		m.Info = rotunda.NodeInfo{}
 	}
 	return m

@@ -105,7 +105,7 @@ func (e *entry) believe(r record, raw []byte) error {
 
 func (e *entry) store(r record, raw []byte) {
 	e.pending, e.raw, e.settling = r, raw, r.settling
-	e.old = r.member.Capability < rotunda.CapabilityFields && r.member.State != rotunda.Left
+	e.old = r.member.Capability < rotunda.CapabilityMin && r.member.State != rotunda.Left
 }
 
 // entryOf returns a node's entry, which it adds if necessary. It returns nil if there are too many. The caller holds g.mu.
@@ -169,7 +169,7 @@ func (g *Gossip) alive(n *memberlist.Node) error {
 	if err != nil {
 		return err
 	}
-	if r.member.Info.Known && g.self.Capability < rotunda.CapabilityFields { // behave as the release that this node claims to be
+	if r.member.Info.Known && g.self.Capability < rotunda.CapabilityMin { // behave as the release that this node claims to be
 		return errMalformed
 	}
 	if address.String() != r.member.Addresses.Gossip {

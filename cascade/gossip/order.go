@@ -30,7 +30,7 @@ type signedRecord struct {
 // returnNewest sends a member its newest record, at the address of a refused one. The caller holds g.mu.
 func (g *Gossip) returnNewest(e *entry, refused record, address netip.AddrPort) {
 	ml := g.memberlist.Load()
-	if ml == nil || refused.member.Capability < rotunda.CapabilityFields || !g.returns.Allow() {
+	if ml == nil || refused.member.Capability < rotunda.CapabilityMin || !g.returns.Allow() {
 		return
 	}
 	b := fields.AppendBytes([]byte{bundleFormat}, fieldReturned, e.newest.raw)

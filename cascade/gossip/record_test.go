@@ -53,7 +53,7 @@ func diff(a, b rotunda.Member) string {
 // These bytes are the two formats.
 func TestGoldenRecords(t *testing.T) {
 	m := rotunda.Member{
-		ID: "a", Region: "eu", State: rotunda.Draining, Version: "v1", Capability: rotunda.CapabilityMin, Control: true,
+		ID: "a", Region: "eu", State: rotunda.Draining, Version: "v1", Capability: rotunda.CapabilityMin - 1, Control: true,
 		Addresses: rotunda.Addresses{HTTP: "http://a", Cascade: "a:1", Gossip: "10.0.0.1:7946"}, Health: rotunda.Health{NoLog: true, Silent: 2},
 		Load: rotunda.Load{Listeners: 300, Speakers: 1, CPU: .2, Utilization: .6}, Coordinate: rotunda.Coordinate{Vec: [8]float64{.125, -.25}, Error: 1.5},
 	}
@@ -86,7 +86,7 @@ func TestGoldenRecords(t *testing.T) {
 // The signed bytes of the old form show whether a node runs 0.6.0, so no other node can change that claim.
 func TestOldRecordStatesCapability(t *testing.T) {
 	_, key, _ := ed25519.GenerateKey(nil)
-	for _, capability := range []rotunda.Capability{rotunda.CapabilityMin, rotunda.CapabilityFields} {
+	for _, capability := range []rotunda.Capability{rotunda.CapabilityMin - 1, rotunda.CapabilityMin} {
 		m := longest()
 		m.Capability, m.Info, m.Health.Silent = capability, rotunda.NodeInfo{}, 0
 		b, err := record{member: m}.seal(key)
@@ -223,7 +223,7 @@ func TestRecordRoundTrip(t *testing.T) {
 			},
 		}
 		m.Info.Known = rapid.Bool().Draw(t, "extensible")
-		m.Capability, m.Health.Silent = rotunda.CapabilityMin, rapid.Uint32Max(1<<24-1).Draw(t, "silent")
+		m.Capability, m.Health.Silent = rotunda.CapabilityMin-1, rapid.Uint32Max(1<<24-1).Draw(t, "silent")
 		for _, flag := range []*bool{&m.Health.NotReady, &m.Health.Isolated, &m.Health.NoLog, &m.Ephemeral, &m.Control} {
 			*flag = rapid.Bool().Draw(t, "flag")
 		}

@@ -100,36 +100,6 @@ func TestLargeMesh(t *testing.T) {
 	})
 }
 
-// A node with an older capability rejects the extensible record, as release 0.6.0 does.
-func TestMixedVersions(t *testing.T) {
-	t.Parallel()
-	for _, oldSeed := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			m := newMesh(t)
-			extensible := func(o rotunda.Member) bool { return o.Info.Known && o.Capability == rotunda.CapabilityCurrent }
-			var old *node
-			var crash func()
-			if oldSeed {
-				old, crash = m.add(rotunda.CapabilityMin)
-			}
-			for range 3 {
-				m.add(rotunda.CapabilityCurrent)
-			}
-			current := slices.Clone(m.nodes[len(m.nodes)-3:])
-			if !oldSeed {
-				m.await("the new nodes use the new form", 5*time.Second, current, extensible)
-				old, crash = m.add(rotunda.CapabilityMin)
-			}
-			m.await("all use the old form", 5*time.Second, m.nodes, func(o rotunda.Member) bool {
-				return ready(o) && !o.Info.Known && (o.Capability < rotunda.CapabilityFields) == (o.Addresses.Gossip == old.Address())
-			})
-			crash()
-			time.Sleep(11 * time.Minute)
-			m.await("the old node is forgotten", 0, current, extensible)
-		})
-	}
-}
-
 func TestSlowNodeSuspectsNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)

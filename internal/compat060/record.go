@@ -27,7 +27,7 @@ import (
 //	3        silent listeners
 //	2 + 1    cpuMagic and the CPU's share in 1/255, unless the CPU is the most used resource
 //
-// The flags cannot state more than 0.6.0's capability. A node with rotunda.CapabilityFields therefore writes fieldsMagic into the second
+// The flags cannot state more than 0.6.0's capability. A node with rotunda.CapabilityMin therefore writes fieldsMagic into the second
 // least significant bytes of the last three numbers, where the signature covers it. That changes them by less than 1 %.
 const (
 	RecordFormat = 1
@@ -67,7 +67,7 @@ func EncodeRecord(m rotunda.Member, address netip.AddrPort, signed int64) []byte
 			b[len(b)-1] = low[i]
 		}
 	}
-	if m.Capability >= rotunda.CapabilityFields {
+	if m.Capability >= rotunda.CapabilityMin {
 		b[len(b)-10], b[len(b)-6], b[len(b)-2] = fieldsMagic[0], fieldsMagic[1], fieldsMagic[2]
 	}
 	return b
@@ -118,7 +118,7 @@ func ParseRecord(b []byte) (m rotunda.Member, signed int64, ok bool) {
 	m.Coordinate = rotunda.Coordinate{Vec: [8]float64(v[:8]), Error: v[8], Adjustment: v[9], Height: v[10]}
 	parseLowBytes(low, &m)
 	if string([]byte{b[tailLen-10], b[tailLen-6], b[tailLen-2]}) == fieldsMagic {
-		m.Capability = rotunda.CapabilityFields
+		m.Capability = rotunda.CapabilityMin
 	}
 	return m, signed, true
 }
