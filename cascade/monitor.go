@@ -16,8 +16,6 @@ import (
 const (
 	// monitorDelay lets related events accumulate before a survey, such as the end of a link and its peer's goodbye.
 	monitorDelay = 100 * time.Millisecond
-	// A survey is void if this node's own timers were late by stallMax in total, measured every stallCheckEvery.
-	stallMax, stallCheckEvery = probeMax / 4, 50 * time.Millisecond
 	// probeMax is the timeout of one probe. It allows five of the longest round trips on earth.
 	probeMax = 2 * time.Second
 	// tcpProbeAfter is how long a probe waits for the cascade port before it tries TCP too.
@@ -54,9 +52,8 @@ func (o *Monitor) Run(ctx context.Context) error {
 		var due <-chan time.Time
 		if at, needed := survey.Next(e); needed && !at.After(time.Now()) {
 			now := time.Now()
-			r := plan.Round{Began: now}
-			r.Stalled = stalls(func() { r.Probes = o.probeAll(ctx, now, survey.Targets(e), survey.Counts) })
-			r.Ended, r.Members, r.Linked, r.Log = time.Now(), o.m.Members(), o.m.linked(), o.log()
+			r := plan.Round{Began: now, Probes: o.probeAll(ctx, now, survey.Targets(e), survey.Counts)}
+			r.Ended, r.Members, r.Linked, r.Log, r.Stalled = time.Now(), o.m.Members(), o.m.linked(), o.log(), o.m.gossip.Busy()
 			if p, valid := survey.Record(r); valid && ctx.Err() == nil {
 				began, urgent = now, false
 				o.m.partition.Store(&p)
@@ -80,22 +77,6 @@ func (o *Monitor) Run(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// stalls calls f, and reports whether this process was stopped or starved meanwhile.
-func stalls(f func()) bool {
-	done := make(chan struct{})
-	go func() { defer close(done); f() }()
-	var late time.Duration
-	for {
-		due := time.Now().Add(stallCheckEvery)
-		select {
-		case <-done:
-			return late+max(time.Since(due), 0) >= stallMax
-		case <-time.After(stallCheckEvery):
-			late += time.Since(due)
-		}
-	}
 }
 
 // probeAll probes members concurrently and returns the results. As soon as a majority of the core nodes has responded, it updates
@@ -144,7 +125,7 @@ func (m *Mesh) probe(ctx context.Context, n rotunda.Member) plan.Probe {
 	tcp := make(chan plan.Probe, 1)
 	go func() { tcp <- m.probeTCP(ctx, n, cancel) }()
 	_, err := m.Fetch(ctx, n.ID, []byte{0})
-	if err != nil && !errors.Is(err, link.ErrFetch) { // ErrFetch means that the handshake succeeded
+	if err != nil && !errors.Is(err, link.ErrFetch) && !errors.Is(err, link.ErrBusy) { // both come from a node that responds
 		if probe := <-tcp; probe == plan.Down || !m.linked()[n.ID] { // an overloaded node can miss a handshake, so a working link counts as reachable
 			return probe
 		}
@@ -153,7 +134,7 @@ func (m *Mesh) probe(ctx context.Context, n rotunda.Member) plan.Probe {
 	cancel()
 	<-tcp
 	if n.State == rotunda.Dead {
-		m.gossip.Rejoin(n.ID)
+		m.gossip.Compare(n.ID)
 	}
 	return plan.Reachable
 }

@@ -97,7 +97,7 @@ func (m *Mesh) dial(ctx, dctx context.Context, p *peer) {
 	} // else it was faster to reach us
 	m.mu.Unlock()
 	if news {
-		m.log.Warn("no link to a member: is its cascade port open to UDP?", "peer", p.id, "error", err)
+		m.log.Warn("no link to a member: "+m.linkAdvice(), "peer", p.id, "error", err)
 	}
 }
 

@@ -15,13 +15,21 @@ import (
 func (m *Mesh) ReportProblems(l *problem.List) {
 	l.RegisterOne(problem.LinkDown, func() string {
 		if peers := m.Unheard(); len(peers) > 0 {
-			return fmt.Sprintf("no link to %v: is the cascade port open to UDP?", peers)
+			return fmt.Sprintf("no link to %v: %s", peers, m.linkAdvice())
 		}
 		return ""
 	})
 	l.Register(problem.LinkImpaired, m.linkWarnings)
 	l.RegisterOne(problem.Clock, func() string { return skewWarning(m.ClockSkew()) })
 	l.RegisterOne(problem.Gossip, m.GossipProblem)
+}
+
+// linkAdvice names the likely reason why a live member has not answered a dial.
+func (m *Mesh) linkAdvice() string {
+	if m.gossip.Busy() {
+		return "this node is too busy; give it more CPU"
+	}
+	return "is the cascade port open to UDP?"
 }
 
 // skewWarning describes a clock skew above clock.SkewMax, and returns "" for a smaller one.

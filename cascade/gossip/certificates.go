@@ -17,16 +17,14 @@ import (
 	"rotunda/internal/wait"
 )
 
-// A node needs each member's certificate before it can verify the member's record. In a small mesh, it sends the member a hello
-// over TCP, and receives one in return. In a large mesh, that would take a connection for each pair of nodes. A node there sends
-// one request for all the certificates that it lacks, which any member can answer with a bundle.
+// A node needs each member's certificate before it can verify the member's record. It sends one request for all the
+// certificates that it lacks, which any member can answer with a bundle. If that fails, it sends the member a hello over TCP, and receives one in return.
 const (
-	// askEvery is the interval between hellos to one member. In a large mesh, the first one is delayed by as much.
-	askEvery = 5 * time.Second
-	// asksMax limits the hellos of one round in a large mesh.
-	asksMax = 8
-	// A certificate is requested every requestEvery for requestFor. requestGap is the minimum interval between any two requests.
-	requestEvery, requestFor, requestGap = time.Second, 20 * time.Second, 200 * time.Millisecond
+	// A certificate is requested at every tick for requestFor. For each member, two requests are requestGap further apart, and the first hello is
+	// helloDelay later, because hellos alone would take a connection for each pair of nodes.
+	requestFor, requestGap, helloDelay = 20 * time.Second, time.Millisecond, 100 * time.Millisecond
+	// askEvery is the interval between hellos to one member. hellosMax limits the hellos in a second.
+	askEvery, hellosMax = 5 * time.Second, 8
 	// datagramMax is the longest request or bundle, including the label, that is sent over UDP.
 	datagramMax = 1100
 
@@ -184,7 +182,7 @@ func (g *Gossip) sendHello(ml *memberlist.Memberlist, to *entry, answer bool) bo
 
 // send queues a message for a running member, and reports whether it did. The caller holds g.mu.
 func (g *Gossip) send(ml *memberlist.Memberlist, to *entry, b []byte) bool {
-	return to.joined && !to.gone && g.sendTo(ml, to.id, to.address, b)
+	return to.running() && g.sendTo(ml, to.id, to.address, b)
 }
 
 // sendTo queues a message, and reports whether it did.
@@ -205,23 +203,17 @@ func (g *Gossip) sendTo(ml *memberlist.Memberlist, id rotunda.NodeID, address ne
 func (g *Gossip) ask(ml *memberlist.Memberlist, now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	large, asks := g.large(), 0
+	members := time.Duration(len(g.entries))
 	for _, e := range g.entries {
 		if e.owed {
 			e.owed = !g.sendHello(ml, e, false)
 		}
-		if !e.waiting() && !e.recheck || now.Sub(e.asked) < askEvery {
-			continue
-		}
-		if large && (asks >= asksMax || !e.old && !e.recheck && now.Sub(e.waitingSince) < askEvery) {
-			continue
-		}
-		if g.sendHello(ml, e, true) {
+		overdue := e.recheck || e.waiting() && now.Sub(e.waitingSince) >= min(members*helloDelay, requestFor)
+		if overdue && e.running() && now.Sub(e.asked) >= askEvery && g.hellos.Allow() && g.sendHello(ml, e, true) {
 			e.asked = now
-			asks++
 		}
 	}
-	if large && now.Sub(g.requested) >= requestGap {
+	if now.Sub(g.requested) >= members*requestGap {
 		g.request(ml, now)
 	}
 }
@@ -232,7 +224,7 @@ func (g *Gossip) request(ml *memberlist.Memberlist, now time.Time) {
 	b := fields.AppendBytes([]byte{requestFormat}, fieldFrom, g.self.ID)
 	var missing []*entry
 	for id, e := range g.entries {
-		if e.waiting() && e.joined && !e.gone && !e.old && now.Sub(e.waitingSince) < requestFor && now.Sub(e.requested) >= requestEvery {
+		if e.waiting() && e.running() && now.Sub(e.waitingSince) < requestFor && now.Sub(e.requested) >= tickEvery {
 			b, missing, e.requested = fields.AppendBytes(b, fieldWanted, id), append(missing, e), now
 		}
 	}
@@ -240,7 +232,7 @@ func (g *Gossip) request(ml *memberlist.Memberlist, now time.Time) {
 		return
 	}
 	to := g.entries[g.partner]
-	if to == nil || to.old || len(missing) == 1 {
+	if to == nil || len(missing) == 1 {
 		to = missing[rand.N(len(missing))]
 	}
 	g.partner, g.requested = "", now

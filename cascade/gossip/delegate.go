@@ -54,15 +54,16 @@ type entry struct {
 	rtt      time.Duration // smoothed round-trip time of pings; zero before the first answer
 	moved    bool          // memberlist does not know it at the address in its newest record
 	movedAt  time.Time     // when memberlist last changed its state while moved was set
-	dialled  time.Time     // when rejoin was last called for it
 
-	unresolved   bool      // it was suspected, and no state exchange with it has succeeded since
+	names        [2]string // see seedNames
+	compare      bool      // a state exchange with it is due
 	pending      record    // raw, parsed
 	waitingSince time.Time // when its first record arrived
 	requested    time.Time // when its certificate was last requested from a member
-	settling     bool      // as its newest record says
-	old          bool      // it runs release 0.6.0 and has not left, as its newest record says
 }
+
+// running reports whether memberlist lists the member as alive or suspect.
+func (e *entry) running() bool { return e.joined && !e.gone }
 
 // waiting reports whether the member's record cannot be verified without its certificate.
 func (e *entry) waiting() bool { return e.raw != nil && e.key == nil }
@@ -95,17 +96,12 @@ func (e *entry) believe(r record, raw []byte) error {
 		return errForged
 	}
 	coordinate := e.member.Coordinate
-	e.store(r, raw)
+	e.pending, e.raw = r, raw
 	e.member, e.believed, e.signed, e.newest = r.member, true, r.signed, signedRecord{raw, e.chain}
 	if e.member.Region = e.region; e.pinged > r.signed { // the answer to a ping was fresher
 		e.member.Coordinate = coordinate
 	}
 	return nil
-}
-
-func (e *entry) store(r record, raw []byte) {
-	e.pending, e.raw, e.settling = r, raw, r.settling
-	e.old = r.member.Capability < rotunda.CapabilityMin && r.member.State != rotunda.Left
 }
 
 // entryOf returns a node's entry, which it adds if necessary. It returns nil if there are too many. The caller holds g.mu.
@@ -169,9 +165,6 @@ func (g *Gossip) alive(n *memberlist.Node) error {
 	if err != nil {
 		return err
 	}
-	if r.member.Info.Known && g.self.Capability < rotunda.CapabilityMin { // behave as the release that this node claims to be
-		return errMalformed
-	}
 	if address.String() != r.member.Addresses.Gossip {
 		return errForged
 	}
@@ -199,7 +192,7 @@ func (g *Gossip) update(r record, raw []byte, address netip.AddrPort) error {
 		if err := e.believe(r, raw); err != nil {
 			e.recheck = e.recheck || errors.Is(err, errForged)
 			if errors.Is(err, errOld) {
-				g.returnNewest(e, r, address)
+				g.returnNewest(e, address)
 			}
 			return err
 		}
@@ -210,16 +203,15 @@ func (g *Gossip) update(r record, raw []byte, address netip.AddrPort) error {
 		if e.raw == nil {
 			e.waitingSince = time.Now()
 		}
-		e.store(r, raw)
-		e.signed = 0
+		e.pending, e.raw, e.signed = r, raw, 0
 	}
 	g.setAddress(e, address, r.member)
 	g.received++
-	if e.waiting() || e.moved || e.old && g.schedule.announced.member.Info.Known {
+	if e.waiting() {
 		wait.Notify(g.wake)
 	}
 	routine := listed && before.State == e.member.State && before.Addresses == e.member.Addresses && before.Capability == e.member.Capability
-	if routine && g.large() {
+	if routine {
 		g.unreported = true
 	} else if e.believed {
 		wait.Notify(g.changed)
@@ -232,7 +224,7 @@ func (g *Gossip) setAddress(e *entry, address netip.AddrPort, m rotunda.Member) 
 	if e.address != address {
 		g.routes.forget(e.address)
 	}
-	e.address = address
+	e.address, e.names = address, seedNames(m)
 	g.routes.learn(address, m.Addresses.Cascade)
 	g.diagnosis.set(&g.diagnosis.rejected, "")
 }
@@ -263,43 +255,35 @@ func (g *Gossip) state(n *memberlist.Node, gone bool) {
 	if e == nil {
 		return
 	}
-	before, wasRunning := e.state(), e.joined && !e.gone
+	before := e.state()
 	e.joined, e.gone, e.goneAt, e.suspect = true, gone, time.Now(), false
 	ip, _ := netip.AddrFromSlice(n.Addr)
 	if e.moved {
 		e.movedAt = time.Now()
 	}
 	e.moved = e.moved && netip.AddrPortFrom(ip.Unmap(), n.Port) != e.address
-	switch {
-	case wasRunning && gone:
-		g.running--
-	case !wasRunning && !gone:
-		g.running++
-	}
+	e.compare = e.compare && !gone
 	if e.clock != (clock.Sample{}) && !e.edge {
 		g.publishClocks()
 	}
 	if e.believed && e.state() != before {
 		wait.Notify(g.changed)
 	}
-	if e.moved || e.owed || e.waiting() {
+	if e.owed || e.waiting() {
 		wait.Notify(g.wake)
 	}
 }
 
-// suspected notes that a member does not answer this node's probes, unless this node is the likely cause. That is so if it is
-// slow, or if Lifeguard's local health shows that the members it asked to probe did not answer either. In a small mesh, one
-// failed region lowers the local health as well.
+// suspected notes that a member does not answer this node's probes, unless this node is busy. It also marks the member for an exchange:
+// if this node has missed its last announcement, the member ignores the suspicion as outdated, and memberlist would declare it dead.
 func (g *Gossip) suspected(id rotunda.NodeID) {
-	ml := g.memberlist.Load()
-	unhealthy := ml != nil && ml.GetHealthScore() >= unhealthyScore
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.slow(time.Now()) || unhealthy && g.large() {
+	if g.Busy() {
 		return
 	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	if e := g.entries[id]; e != nil && !e.gone && time.Since(e.movedAt) > probeMax { // an earlier probe went to the old address
-		e.suspect, e.unresolved = true, true
+		e.suspect, e.compare = true, true
 		wait.Notify(g.changed)
 	}
 }
@@ -376,7 +360,7 @@ func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payl
 		e.pinged = at // if the peer's clock was stepped back, its next answer counts again
 	}
 	if fresh {
-		if e.suspect || !g.large() {
+		if g.unreported = true; e.suspect {
 			wait.Notify(g.changed)
 		}
 		e.member.Coordinate, e.suspect, e.rtt = c, false, smoothRTT(e.rtt, rtt)

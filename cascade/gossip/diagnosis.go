@@ -68,11 +68,12 @@ func (g *Gossip) Problem() string {
 const changeHost = "set host to the new address and restart the node (docs/operate/networks.md#change-a-nodes-address)"
 
 // explainRejection returns the likely cause of a failed join, or "" if no seed has rejected this node.
-func (g *Gossip) explainRejection(err error) string {
+func (g *Gossip) explainRejection(err error, took time.Duration) string {
 	text := fmt.Sprint(err) // memberlist does not wrap errors
 	switch {
 	case strings.Contains(text, "keys could decrypt"):
 		return "the seeds use another gossip key: copy gossip.key_file from one of them"
+	case took > dialTimeout: // a busy seed closes a stream too, but only after a timeout
 	case slices.ContainsFunc([]error{io.EOF, syscall.ECONNRESET, syscall.EPIPE}, func(e error) bool { return strings.Contains(text, e.Error()) }):
 		return fmt.Sprintf("the seeds close this node's gossip connections: check that their gossip.label is %q too", g.cfg.Label)
 	}

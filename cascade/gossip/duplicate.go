@@ -37,9 +37,9 @@ func (e *DuplicateError) Error() string {
 func (g *Gossip) FindDuplicate(ctx context.Context, likelyUnique func()) error {
 	var running sync.WaitGroup
 	defer running.Wait()
-	ctx, cancel := context.WithTimeout(ctx, streamTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	began, seeds := time.Now(), g.others()
+	began, seeds := time.Now(), g.seeds()
 	fetch := func(address string, to chan<- remoteView) { running.Go(func() { to <- g.fetchView(ctx, address) }) }
 	own, fromSeeds, other := make(chan remoteView, 1), make(chan remoteView, len(seeds)), make(chan remoteView, 1)
 	if g.listensAt(g.advertised().Addr()) {

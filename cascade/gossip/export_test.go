@@ -28,7 +28,7 @@ func (g *Gossip) Settled(id rotunda.NodeID) bool {
 // Stall makes the node's loop appear to have missed its ticks, and then fails a probe of a member.
 func (g *Gossip) Stall(probed rotunda.NodeID) {
 	g.mu.Lock()
-	g.tickedAt = time.Now().Add(-time.Minute)
+	g.stalls.Tick(time.Now().Add(-time.Minute), stallTick)
 	g.mu.Unlock()
 	g.suspected(probed)
 }
@@ -37,8 +37,7 @@ func (g *Gossip) Stall(probed rotunda.NodeID) {
 func (g *Gossip) AnnounceAhead(d time.Duration) ([]byte, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	c := g.takeCensus()
-	g.schedule.next(time.Now().Add(d), g.current(c), c)
+	g.schedule.next(time.Now().Add(d), g.self, 0.5)
 	g.schedule.at = time.Time{}
 	return g.schedule.announced.seal(g.key)
 }

@@ -42,6 +42,7 @@ import (
 	"rotunda/cascade/clock"
 	"rotunda/cascade/peerauth"
 	"rotunda/internal/network"
+	"rotunda/internal/stall"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
 )
@@ -55,8 +56,8 @@ const (
 	// suspicionMult bounds how long a suspect has to object where few confirm the suspicion: three times the usual four
 	// seconds (memberlist's six would be 24 s in a small mesh).
 	suspicionMult = 3
-	// streamTimeout bounds one exchange over a stream.
-	streamTimeout = 3 * time.Second
+	// dialTimeout limits the opening of a stream. streamTimeout limits an exchange on it, and is long so that a busy node's work is not discarded.
+	dialTimeout, streamTimeout = 3 * time.Second, 10 * time.Second
 	// leaveMax is how long each of the three steps of saying goodbye may take.
 	leaveMax = time.Second
 	// keepGone is how long a member that died or left is listed.
@@ -66,8 +67,6 @@ const (
 	// fanout is how many members receive a packet in each round of gossip, five times a second. It sets gossip's capacity,
 	// and does not affect the number of copies of an announcement.
 	fanout = 6
-	// unhealthyScore is the value of memberlist's local health from which a node distrusts its own probes.
-	unhealthyScore = 2
 )
 
 // Node is what gossip says and proves about this node.
@@ -92,6 +91,7 @@ type Gossip struct {
 	address atomic.Pointer[netip.AddrPort] // see advertised
 
 	returns     *rate.Limiter // of returnNewest
+	hellos      *rate.Limiter // of ask
 	routes      routes
 	diagnosis   diagnosis
 	otherLabels rate.Sometimes // limits the log messages about them
@@ -106,13 +106,13 @@ type Gossip struct {
 	clocks  atomic.Pointer[clock.Peers] // nil before the first sample
 	skewed  atomic.Bool                 // a skew was logged
 
-	changed  chan struct{} // capacity 1; a token when Members has changed. Never closed
-	revoked  func(rotunda.NodeID) bool
-	wake     chan struct{}       // capacity 1; a token when the own record has to be looked at. Never closed
-	rejoins  chan rotunda.NodeID // from Rejoin to loop; never closed
-	messages chan message        // from memberlist's goroutines to loop; never closed
-	leaving  atomic.Bool         // the node is announcing its departure
-	jobs     chan func()         // from loop to the couriers; never closed
+	changed   chan struct{} // capacity 1; a token when Members has changed. Never closed
+	revoked   func(rotunda.NodeID) bool
+	wake      chan struct{} // capacity 1; a token when the own record has to be looked at. Never closed
+	newTarget chan struct{} // capacity 1; wakes runExchanges. Never closed
+	messages  chan message  // from memberlist's goroutines to loop; never closed
+	leaving   atomic.Bool   // the node is announcing its departure
+	jobs      chan func()   // from loop to the couriers; never closed
 
 	mu      sync.Mutex // guards what follows
 	roots   *x509.CertPool
@@ -126,14 +126,14 @@ type Gossip struct {
 
 	schedule   schedule
 	sorted     []*entry       // the entries by ID
-	running    int            // entries that memberlist lists as alive or suspect
 	unreported bool           // a member has changed, and the next tick signals it
 	partner    rotunda.NodeID // of the latest state exchange, until certificates have been requested from it
 	requested  time.Time      // when certificates were last requested
-	received   int            // new records in this exchangeEvery
-	exchanges  int            // state exchanges that are due after a burst
-	tickedAt   time.Time      // of the loop's last tick
-	lateAt     time.Time      // of its last late tick
+	received   int            // new records since the last tick
+	samples    int            // exchanges with random members that are due
+	sampled    *entry         // the member for the next of them; may be nil
+	stalls     stall.Meter
+	lost       [stallTicks]time.Duration // its last readings, oldest first
 }
 
 // New checks the configuration and opens the sockets. It starts nothing.
@@ -153,8 +153,8 @@ func New(cfg Config, node Node) (*Gossip, error) {
 		revoked: node.Revoked, changed: make(chan struct{}, 1), wake: make(chan struct{}, 1),
 		messages: make(chan message, 512), jobs: make(chan func(), 512),
 		routes: routes{network: cfg.Network, members: map[netip.AddrPort]*route{}}, otherLabels: rate.Sometimes{Interval: time.Minute},
-		rejoins: make(chan rotunda.NodeID, couriers), entries: map[rotunda.NodeID]*entry{}, gauges: map[[2]string]int{},
-		returns: rate.NewLimiter(rate.Every(returnEvery), returnBurst),
+		newTarget: make(chan struct{}, 1), samples: samples, entries: map[rotunda.NodeID]*entry{}, gauges: map[[2]string]int{},
+		returns: rate.NewLimiter(rate.Every(returnEvery), returnBurst), hellos: rate.NewLimiter(hellosMax, hellosMax),
 	}
 	g.log = cmp.Or(g.log, slog.Default())
 	if g.metrics == nil {
@@ -176,7 +176,7 @@ func New(cfg Config, node Node) (*Gossip, error) {
 	if err := g.open(); err != nil {
 		return nil, err
 	}
-	g.self.State = rotunda.Alive
+	g.self.State, g.self.Info.Known = rotunda.Alive, true
 	g.self.Addresses.Gossip = g.advertised().String()
 	err = checkRecord(g.self)
 	if err == nil {
@@ -259,6 +259,10 @@ func (g *Gossip) SetHealth(h rotunda.Health) {
 // SetInfo sets the description of this node's control log and services. A change of its log is announced at once.
 func (g *Gossip) SetInfo(info rotunda.NodeInfo) {
 	g.mu.Lock()
+	if g.self.Edge { // other nodes ignore the rest, so it is not worth an announcement
+		info = rotunda.NodeInfo{Metrics: info.Metrics}
+	}
+	info.Known = true
 	changed := info != g.self.Info
 	g.self.Info = info
 	g.mu.Unlock()
@@ -293,7 +297,7 @@ func (g *Gossip) Members() []rotunda.Member {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	self := g.self
-	self.Coordinate, self.Info.Known = place, g.schedule.announced.member.Info.Known
+	self.Coordinate = place
 	members := make([]rotunda.Member, 0, 1+len(g.sorted))
 	add := func(entries []*entry) {
 		for _, e := range entries {
@@ -341,7 +345,8 @@ func (g *Gossip) serve(ctx context.Context, t *transport) error {
 	}
 	g.memberlist.Store(ml)
 	grp.Go(func() error { return g.loop(gctx, ml) })
-	grp.Go(func() error { return g.join(gctx, ml) })
+	grp.Go(func() error { return g.runExchanges(gctx, ml) })
+	grp.Go(func() error { return g.measureStalls(gctx) })
 	grp.Go(func() error { return g.watchAddresses(gctx) })
 	for range couriers {
 		grp.Go(func() error { return g.deliver(gctx) })
@@ -362,9 +367,9 @@ func (g *Gossip) move() error {
 		<-g.jobs
 	}
 	g.mu.Lock()
-	g.self.Addresses.Gossip, g.running = g.Address(), 0
+	g.self.Addresses.Gossip = g.Address()
 	for _, e := range g.entries {
-		if e.joined && !e.gone {
+		if e.running() {
 			e.moved, e.gone, e.goneAt = true, true, time.Now()
 		}
 	}

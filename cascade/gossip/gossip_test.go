@@ -290,7 +290,7 @@ func TestOlderNodeIsRefused(t *testing.T) {
 	}
 	a := start(t, with("a", rotunda.CapabilityCurrent))
 	old := start(t, with("old", rotunda.CapabilityMin-1), a.Address())
-	until(t, "the older node has received a's record", func() bool { return old.count(t, "malformed") > 0 })
+	until(t, "the older node has received a's record", old.sees("a", rotunda.Alive))
 	start(t, with("b", rotunda.CapabilityMin), a.Address())
 	until(t, "b at a", a.sees("b", rotunda.Alive))
 	if members := a.Members(); len(members) != 2 {

@@ -42,22 +42,30 @@ func (g *Gossip) dial(ctx context.Context, address string, timeout time.Duration
 		ctx, cancel = context.WithDeadline(context.WithoutCancel(ctx), deadline)
 		defer cancel()
 	}
+	if err := g.awaitRelease(ctx); err != nil {
+		return nil, err
+	}
+	dialing, cancel := context.WithTimeout(ctx, min(timeout, dialTimeout))
+	defer cancel()
+	conn, err := g.routes.dial(dialing, address)
+	if err != nil {
+		return nil, err
+	}
+	_ = conn.SetWriteDeadline(time.Now().Add(streamTimeout)) // memberlist sets none for a user message, whose receiver may never read
+	abort := func() { conn.Close() }
+	if leaving {
+		return dialed{conn, &g.diagnosis, time.AfterFunc(time.Until(deadline), abort).Stop}, nil
+	}
+	return dialed{conn, &g.diagnosis, context.AfterFunc(ctx, abort)}, nil
+}
+
+// awaitRelease waits until Config.Hold is closed, and fails if ctx has ended.
+func (g *Gossip) awaitRelease(ctx context.Context) error {
 	if g.cfg.Hold != nil {
 		select {
 		case <-g.cfg.Hold:
 		case <-ctx.Done():
-			return nil, ctx.Err()
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	conn, err := g.routes.dial(ctx, address)
-	if err != nil {
-		return nil, err
-	}
-	if leaving {
-		time.AfterFunc(time.Until(deadline), func() { conn.Close() })
-	}
-	_ = conn.SetWriteDeadline(time.Now().Add(probeMax)) // memberlist sets none for a user message, whose receiver may never read
-	return conn, nil
+	return ctx.Err()
 }

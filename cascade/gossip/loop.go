@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -12,91 +11,43 @@ import (
 	"rotunda/internal/wait"
 )
 
-const (
-	// couriers is how many messages are sent at once. A send to an unreachable member blocks for streamTimeout.
-	couriers = 16
+// couriers is how many messages are sent at once. A send to an unreachable member blocks for dialTimeout.
+const couriers = 16
 
-	// UDP gossip carries about ten records a second through the whole mesh. When many nodes start or change together, it misses
-	// some members. A node that has received burstRecords new ones within exchangeEvery therefore exchanges its whole state with a
-	// random member, at that interval, until exchangesAfter exchanges after the burst.
-	burstRecords, exchangeEvery, exchangesAfter = 24, 2 * time.Second, 4
+// tickEvery is the interval of the periodic work.
+const tickEvery = time.Second
 
-	// A node is slow for slowFor after its loop has been late by lateMax.
-	lateMax, slowFor = time.Second, 3 * time.Second
-	// minorEvery is the interval at which Changed reports new coordinates in a large mesh.
-	minorEvery = 5 * time.Second
-)
-
-// loop owns everything that is not an answer to memberlist.
+// loop handles the messages about certificates, and announces this node.
 func (g *Gossip) loop(ctx context.Context, ml *memberlist.Memberlist) error {
-	tick := time.NewTicker(time.Second)
+	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
-	for elapsed := time.Duration(0); ; {
+	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case m := <-g.messages:
 			g.receive(ml, m)
-		case id := <-g.rejoins:
-			g.rejoin(ml, id, time.Now())
+			continue
 		case <-g.wake:
-			g.followMoved(ml, time.Now())
 			g.introduce(ml)
-			g.refresh(ml, time.Now())
-			g.ask(ml, time.Now())
 		case <-tick.C:
-			now := time.Now()
-			elapsed += time.Second
-			g.tick(now, elapsed%minorEvery == 0)
-			g.forget(now)
-			g.followMoved(ml, now)
-			g.resolveSuspicion(ml)
-			g.refresh(ml, now)
-			g.ask(ml, now)
+			g.tick()
+			g.forget(time.Now())
 			g.count()
-			if elapsed%exchangeEvery == 0 && g.afterBurst(now) {
-				g.exchange(ml, func(rotunda.Member) bool { return true })
-			}
 		}
+		g.refresh(ml, time.Now())
+		g.ask(ml, time.Now())
 	}
 }
 
-// tick notes whether the loop is late, and reports the changes that were held back.
-func (g *Gossip) tick(now time.Time, minor bool) {
+// tick reports the minor changes of members, and samples one if that is due.
+func (g *Gossip) tick() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.late(now) {
-		g.lateAt = now
-	}
-	if g.tickedAt = now; g.unreported || minor && g.large() {
+	if g.sample(); g.unreported {
 		g.unreported = false
 		wait.Notify(g.changed)
 	}
-}
-
-// late reports whether the loop's next tick is overdue. The caller holds g.mu.
-func (g *Gossip) late(now time.Time) bool {
-	return !g.tickedAt.IsZero() && now.Sub(g.tickedAt) > time.Second+lateMax
-}
-
-// slow reports whether this node is or was recently starved of CPU. The caller holds g.mu.
-func (g *Gossip) slow(now time.Time) bool { return g.late(now) || now.Sub(g.lateAt) < slowFor }
-
-// large reports whether the mesh has more than smallMesh nodes. The caller holds g.mu.
-func (g *Gossip) large() bool { return g.running >= smallMesh }
-
-// afterBurst reports whether a state exchange is due. A slow node postpones it.
-func (g *Gossip) afterBurst(now time.Time) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.received >= burstRecords && g.large() {
-		g.exchanges = exchangesAfter
-	}
-	if g.received = 0; g.exchanges == 0 || g.slow(now) {
-		return false
-	}
-	g.exchanges--
-	return true
 }
 
 // deliver does what may take a while.
@@ -119,20 +70,6 @@ func (g *Gossip) later(job func()) bool {
 	default:
 		return false
 	}
-}
-
-// exchange starts a state exchange over TCP with a random live member that is eligible.
-func (g *Gossip) exchange(ml *memberlist.Memberlist, eligible func(rotunda.Member) bool) {
-	others := slices.DeleteFunc(g.Members(), func(m rotunda.Member) bool { return m.ID == g.self.ID || !m.State.Up() || !eligible(m) })
-	if len(others) == 0 {
-		return
-	}
-	to := others[rand.N(len(others))]
-	g.later(func() {
-		if _, err := ml.Join([]string{to.Addresses.Gossip}); err != nil {
-			g.log.Debug("cannot exchange state", "with", to.ID, "err", err)
-		}
-	})
 }
 
 // goodbye has the others know that this node leaves and did not die.

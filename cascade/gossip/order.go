@@ -7,7 +7,6 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"rotunda"
 	"rotunda/internal/fields"
 )
 
@@ -28,9 +27,9 @@ type signedRecord struct {
 }
 
 // returnNewest sends a member its newest record, at the address of a refused one. The caller holds g.mu.
-func (g *Gossip) returnNewest(e *entry, refused record, address netip.AddrPort) {
+func (g *Gossip) returnNewest(e *entry, address netip.AddrPort) {
 	ml := g.memberlist.Load()
-	if ml == nil || refused.member.Capability < rotunda.CapabilityMin || !g.returns.Allow() {
+	if ml == nil || !g.returns.Allow() {
 		return
 	}
 	b := fields.AppendBytes([]byte{bundleFormat}, fieldReturned, e.newest.raw)

@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rotunda"
-	"rotunda/internal/compat060"
 	"rotunda/internal/fields"
 )
 
@@ -63,11 +62,11 @@ var (
 
 var states = [...]rotunda.MemberState{rotunda.Alive, rotunda.Draining, rotunda.Left}
 
-// record is a node's description of itself. It has the form of release 0.6.0 unless member.Info.Known is set.
+// record is a node's description of itself.
 type record struct {
 	member   rotunda.Member // Addresses.Gossip is an IP and port
 	signed   int64          // Unix milliseconds
-	settling bool           // the node has just started or changed its state, and will announce itself again
+	settling bool           // the node has just started, and will announce itself again
 }
 
 // booleans returns the fields from fieldNotReady to fieldSettling.
@@ -97,13 +96,6 @@ func checkRecord(m rotunda.Member) error {
 
 // seal encodes and signs r. The member must have passed checkRecord.
 func (r record) seal(key crypto.Signer) ([]byte, error) {
-	address, err := netip.ParseAddrPort(r.member.Addresses.Gossip)
-	if err != nil {
-		return nil, err
-	}
-	if !r.member.Info.Known {
-		return sign(compat060.EncodeRecord(r.member, address, r.signed), recordContext, r.member.ID, key)
-	}
 	return sign(r.encode(), recordContext, r.member.ID, key)
 }
 
@@ -146,7 +138,7 @@ func parseRecord(b []byte, id rotunda.NodeID) (r record, err error) {
 		if b = b[:len(b)-signatureLen]; b[0] == recordFormat {
 			ok = r.decode(b[1:])
 		} else {
-			r.member, r.signed, ok = compat060.ParseRecord(b)
+			r.member, r.signed, ok = parseOldRecord(b)
 		}
 	}
 	r.member.ID = id

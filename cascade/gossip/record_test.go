@@ -50,6 +50,15 @@ func diff(a, b rotunda.Member) string {
 	return cmp.Diff(a, b, cmpopts.IgnoreFields(a, "Region"), cmpopts.EquateApprox(0, 1e-4))
 }
 
+const oldRecord = "010100000000000003e800000000000000000000ffff0a0000011f0a02657508687474703a2f2f6103613a310276310000012c000000019999" +
+	"3e0000a7be8000520000004800000001000000f40000000000000000000000023fc000a70000004300000033"
+
+// unsigned returns a record in hexadecimal as bytes, with an empty signature.
+func unsigned(record string) []byte {
+	b, _ := hex.DecodeString(record) // parseRecord refuses what a mistake leaves
+	return append(b, make([]byte, signatureLen)...)
+}
+
 // These bytes are the two formats.
 func TestGoldenRecords(t *testing.T) {
 	m := rotunda.Member{
@@ -57,25 +66,23 @@ func TestGoldenRecords(t *testing.T) {
 		Addresses: rotunda.Addresses{HTTP: "http://a", Cascade: "a:1", Gossip: "10.0.0.1:7946"}, Health: rotunda.Health{NoLog: true, Silent: 2},
 		Load: rotunda.Load{Listeners: 300, Speakers: 1, CPU: .2, Utilization: .6}, Coordinate: rotunda.Coordinate{Vec: [8]float64{.125, -.25}, Error: 1.5},
 	}
-	_, key, _ := ed25519.GenerateKey(nil)
 	for _, c := range []struct {
 		info   rotunda.NodeInfo
 		golden string
 	}{
-		{rotunda.NodeInfo{}, "010100000000000003e800000000000000000000ffff0a0000011f0a02657508687474703a2f2f6103613a310276310000012c000000019999" +
-			"3e0000a7be8000520000004800000001000000f40000000000000000000000023fc000a70000004300000033"},
+		{rotunda.NodeInfo{}, oldRecord},
 		{rotunda.NodeInfo{Known: true, StoresLog: true, Recognizer: 3, Rooms: 4, Log: 5, Metrics: "0.0.0.0:9090"},
 			"0208e80712060a0000010a1f1a08687474703a2f2f612203613a312a027631300e" +
 				"3a1609c4ec7800000000000000000000000075300000000040ac02480150f02e58d00f6206000000008223680570047803800102880101a00101b00101b80101"},
 	} {
 		m.Info = c.info
-		b, err := record{member: m, signed: 1000}.seal(key)
-		body := b[:len(b)-signatureLen]
-		if got := hex.EncodeToString(body); err != nil || got != c.golden {
-			t.Errorf("got %s, %v; want %s", got, err, c.golden)
-		}
-		if c.info.Known { // a later release adds fields
-			b = append(fields.AppendBytes(fields.AppendUint(bytes.Clone(body), 90, 1), 91, "later"), make([]byte, signatureLen)...)
+		b := unsigned(c.golden)
+		if c.info.Known {
+			body := record{member: m, signed: 1000}.encode()
+			if got := hex.EncodeToString(body); got != c.golden {
+				t.Errorf("got %s, want %s", got, c.golden)
+			}
+			b = append(fields.AppendBytes(fields.AppendUint(body, 90, 1), 91, "later"), make([]byte, signatureLen)...) // a later release adds fields
 		}
 		if r, err := parseRecord(b, "a"); err != nil || diff(m, r.member) != "" || r.signed != 1000 {
 			t.Errorf("parsed with %v: %s", err, diff(m, r.member))
@@ -83,20 +90,11 @@ func TestGoldenRecords(t *testing.T) {
 	}
 }
 
-// The signed bytes of the old form show whether a node runs 0.6.0, so no other node can change that claim.
+// A node of 0.7.0 marks the old form, and so is not refused.
 func TestOldRecordStatesCapability(t *testing.T) {
-	_, key, _ := ed25519.GenerateKey(nil)
-	for _, capability := range []rotunda.Capability{rotunda.CapabilityMin - 1, rotunda.CapabilityMin} {
-		m := longest()
-		m.Capability, m.Info, m.Health.Silent = capability, rotunda.NodeInfo{}, 0
-		b, err := record{member: m}.seal(key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		r, err := parseRecord(b, m.ID)
-		if d := cmp.Diff(m, r.member, cmpopts.EquateApprox(.01, 0)); err != nil || d != "" {
-			t.Errorf("capability %d: parsed with %v: %s", capability, err, d)
-		}
+	marked := strings.Replace(oldRecord, "3fc000a70000004300000033", "3fc0a7a70000524300004633", 1)
+	if r, err := parseRecord(unsigned(marked), "a"); err != nil || r.member.Capability != rotunda.CapabilityMin {
+		t.Errorf("parsed the capability %d with %v, want %d", r.member.Capability, err, rotunda.CapabilityMin)
 	}
 }
 
@@ -222,7 +220,7 @@ func TestRecordRoundTrip(t *testing.T) {
 				Gossip: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 1, 2, 3}), rapid.Uint16().Draw(t, "port")).String(),
 			},
 		}
-		m.Info.Known = rapid.Bool().Draw(t, "extensible")
+		m.Info.Known = true
 		m.Capability, m.Health.Silent = rotunda.CapabilityMin-1, rapid.Uint32Max(1<<24-1).Draw(t, "silent")
 		for _, flag := range []*bool{&m.Health.NotReady, &m.Health.Isolated, &m.Health.NoLog, &m.Ephemeral, &m.Control} {
 			*flag = rapid.Bool().Draw(t, "flag")
@@ -253,9 +251,7 @@ func FuzzRecord(f *testing.F) {
 	m := longest()
 	b, _ := record{member: m, signed: 7}.seal(key)
 	f.Add(b)
-	m.Addresses, m.Info = rotunda.Addresses{Gossip: "10.0.0.1:7946"}, rotunda.NodeInfo{}
-	b, _ = record{member: m}.seal(key)
-	f.Add(b)
+	f.Add(unsigned(oldRecord))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r, err := parseRecord(b, "eu-1")
 		if err != nil {

@@ -119,7 +119,7 @@ func (g *Gossip) introduce(ml *memberlist.Memberlist) {
 		return
 	}
 	g.renewed = false
-	g.schedule.at, g.schedule.stateAt = time.Time{}, time.Now() // repeat the record soon: a node rejects it until it has the certificate
+	g.schedule.at = time.Time{}
 	for _, e := range g.entries {
 		e.owed = !e.gone && !g.sendHello(ml, e, false)
 	}

@@ -151,3 +151,13 @@ func (rs *routes) dial(ctx context.Context, address string) (net.Conn, error) {
 		return conn, err
 	}, func(c net.Conn) { c.Close() })
 }
+
+// CheckTCP opens a TCP connection to a member's gossip address and closes it. The error shows whether the host refused
+// the connection, which means that the process is not running, or is unreachable.
+func (g *Gossip) CheckTCP(ctx context.Context, address string) error {
+	c, err := g.routes.dial(ctx, address)
+	if err != nil {
+		return err
+	}
+	return c.Close()
+}

@@ -20,8 +20,8 @@ import (
 const (
 	// packetMax is the longest gossip packet: what UDP can carry.
 	packetMax = 65535
-	// streamsMax bounds the streams that others have open here; more are closed at once.
-	streamsMax = 128
+	// streamsMax bounds the streams that others have open here; more wait in the listener's backlog. memberlist refuses the 128th exchange.
+	streamsMax = 120
 )
 
 // transport is memberlist's way to the sockets of a Network.
@@ -100,9 +100,9 @@ func (t *transport) accept() {
 		t.diagnosis.contacted()
 		select {
 		case t.open <- struct{}{}:
-		default:
+		case <-t.done:
 			c.Close()
-			continue
+			return
 		}
 		select {
 		case t.streamCh <- &stream{Conn: c, t: t}:
@@ -146,17 +146,19 @@ func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packetCh }
 func (t *transport) StreamCh() <-chan net.Conn           { return t.streamCh }
 
 func (t *transport) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
-	c, err := t.dial(address, timeout)
-	if err != nil {
-		return nil, err
-	}
-	return dialed{c, t.diagnosis}, nil
+	return t.dial(address, timeout)
 }
 
 // dialed is an outgoing stream. It reports the answers that it receives.
 type dialed struct {
 	net.Conn
 	diagnosis *diagnosis
+	release   func() bool // cancels the closing of the stream at shutdown
+}
+
+func (c dialed) Close() error {
+	c.release()
+	return c.Conn.Close()
 }
 
 func (c dialed) Read(b []byte) (int, error) {
@@ -193,6 +195,9 @@ var refusals = []struct{ line, reason string }{
 	{"truncated messages", dropMalformed},
 }
 
+// interrupted matches the lines about a stream that was only slow, or whose sender gave up.
+var interrupted = regexp.MustCompile(`i/o timeout|connection reset`)
+
 // logger returns memberlist's logger. Strangers can make it write, so its lines have the level debug.
 func logger(g *Gossip) *log.Logger { return log.New(listener{g}, "", 0) }
 
@@ -206,7 +211,7 @@ var _ io.Writer = listener{}
 func (l listener) Write(b []byte) (int, error) {
 	line := strings.TrimSpace(string(b))
 	for _, r := range refusals {
-		if strings.Contains(line, r.line) {
+		if strings.Contains(line, r.line) && !interrupted.MatchString(line) {
 			l.g.dropped(r.reason)
 			break
 		}

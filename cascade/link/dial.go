@@ -35,11 +35,20 @@ func (e *Endpoint) dial(ctx context.Context, address string, secure *tls.Config,
 		return err
 	}
 	worked, _ := e.worked.Get(address)
-	return network.Race(ctx, network.Prefer(addrs, worked), func(ctx context.Context, to netip.AddrPort) (*quic.Conn, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	conn, err := network.Race(ctx, network.Prefer(addrs, worked), func(ctx context.Context, to netip.AddrPort) (*quic.Conn, error) {
 		conn, err := e.transport.Dial(ctx, net.UDPAddrFromAddrPort(to), secure, config)
 		if err == nil && len(addrs) > 1 {
 			e.worked.Add(address, to)
 		}
+		if isRefusal(err) {
+			cancel(ErrBusy) // its other addresses lead to the same node
+		}
 		return conn, err
 	}, func(conn *quic.Conn) { conn.CloseWithError(code(ErrDuplicate), "") })
+	if err != nil && context.Cause(ctx) == ErrBusy {
+		return nil, ErrBusy
+	}
+	return conn, err
 }

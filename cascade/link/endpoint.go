@@ -53,8 +53,10 @@ const (
 	// handshakeMax is how long the peer may be silent during a handshake: several round trips to the far side of the
 	// world, since the first packet may be lost.
 	handshakeMax = 2 * time.Second
-	// idleMax is QUIC's own limit. It matters only where no heartbeats run, which is on the uplink of an idle edge.
+	// idleMax is QUIC's own limit for the connections that this node dials, except uplinks.
 	idleMax = 5 * time.Second
+	// PatienceMax replaces both for the connections that this node accepts, so that the dialer decides when to give up.
+	PatienceMax = 15 * time.Second
 	// unverifiedRate is how many handshakes a second may come from a member's address before their sources have to be
 	// verified: nobody gets more than this sent to a member by forging its address (RFC 9000 §8.1).
 	unverifiedRate = 20
@@ -93,6 +95,8 @@ type Endpoint struct {
 	socket    *socket
 	transport *quic.Transport
 	limiter   *rate.Limiter
+	whileBusy *rate.Limiter // see admit
+	fetches   chan struct{} // one token for each fetch that is being answered
 	links     links
 	proof     atomic.Pointer[proof]
 }
@@ -110,6 +114,7 @@ func New(cfg Config) (*Endpoint, error) {
 		return nil, err
 	}
 	e := &Endpoint{cfg: cfg, limiter: rate.NewLimiter(unverifiedRate, unverifiedRate), links: links{byName: map[string]*Link{}}}
+	e.whileBusy, e.fetches = rate.NewLimiter(busyRate, 1), make(chan struct{}, fetchesMax)
 	e.worked, _ = lru.New[string, netip.AddrPort](namesMax) // fails only for a size below 1
 	if err := e.SetIdentity(cfg.Certificate, cfg.Roots); err != nil {
 		return nil, err
@@ -117,7 +122,7 @@ func New(cfg Config) (*Endpoint, error) {
 	var conn net.PacketConn
 	e.socket, conn = newSocket(cfg.Conn, cfg.Metrics)
 	e.transport = &quic.Transport{
-		Conn: conn, StatelessResetKey: key, VerifySourceAddress: e.suspicious, Tracer: garbage{e}, ConnectionIDLength: 8,
+		Conn: conn, StatelessResetKey: key, VerifySourceAddress: e.suspicious, Tracer: garbage{e}, ConnectionIDLength: 8, ConnContext: stampArrival,
 	}
 	return e, nil
 }
@@ -198,7 +203,9 @@ func quicConfig(streams int64) *quic.Config {
 
 // Run accepts links until ctx ends and hands each to accept, which must not block; each link's Run has to be called.
 func (e *Endpoint) Run(ctx context.Context, accept func(*Link)) error {
-	l, err := e.transport.Listen(e.serverTLS(), quicConfig(uplinkStreamsMax))
+	config := quicConfig(uplinkStreamsMax)
+	config.HandshakeIdleTimeout, config.MaxIdleTimeout = PatienceMax, PatienceMax
+	l, err := e.transport.Listen(e.serverTLS(), config)
 	if err != nil {
 		return fmt.Errorf("listen for links: %w", err)
 	}
@@ -214,7 +221,6 @@ func (e *Endpoint) Run(ctx context.Context, accept func(*Link)) error {
 		}
 	}()
 	var answering sync.WaitGroup
-	fetches := make(chan struct{}, fetchesMax)
 	for {
 		conn, err := l.Accept(ctx)
 		if err != nil {
@@ -233,15 +239,7 @@ func (e *Endpoint) Run(ctx context.Context, accept func(*Link)) error {
 			answering.Go(func() { e.serveUplink(ctx, conn) })
 			continue
 		case ALPNFetch:
-			select {
-			case fetches <- struct{}{}:
-				answering.Go(func() {
-					e.answer(ctx, conn)
-					<-fetches
-				})
-			default: // who asked asks somebody else
-				conn.CloseWithError(code(ErrProtocol), "")
-			}
+			answering.Go(func() { e.answer(ctx, conn) })
 			continue
 		}
 		if link, err := e.newLink(conn, false); err == nil {

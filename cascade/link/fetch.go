@@ -22,7 +22,7 @@ const (
 	// QuestionMax and FetchedMax are the longest question and the longest answer of a fetch, in octets.
 	QuestionMax = 128 << 10
 	FetchedMax  = 4 << 20
-	// fetchesMax is how many fetches a node answers at once; it closes the connections of more.
+	// fetchesMax is how many fetches a node answers at once. Meanwhile it refuses more, and those that it has already admitted wait.
 	fetchesMax = 8
 	// fetchFor bounds the answering of one.
 	fetchFor = 5 * time.Second
@@ -79,6 +79,13 @@ func (e *Endpoint) answer(ctx context.Context, conn *quic.Conn) {
 	// Closing frees whoever blocks in the stream.
 	stop := context.AfterFunc(ctx, func() { conn.CloseWithError(0, "") })
 	defer stop()
+	select {
+	case e.fetches <- struct{}{}:
+		defer func() { <-e.fetches }()
+	case <-ctx.Done():
+		conn.CloseWithError(0, "")
+		return
+	}
 	if err := e.answerOne(ctx, conn); err != nil {
 		conn.CloseWithError(code(ErrProtocol), "")
 		return

@@ -44,9 +44,9 @@ func (e *Endpoint) serverTLS() *tls.Config {
 	c.ClientAuth = tls.RequestClientCert
 	c.GetConfigForClient = func(h *tls.ClientHelloInfo) (*tls.Config, error) {
 		if !slices.ContainsFunc(h.SupportedProtos, known) {
-			e.dropped(dropNotMember)
+			e.dropped(dropNotMember) // crypto/tls refuses it with the right alert
 		}
-		return nil, nil // crypto/tls refuses it with the right alert
+		return nil, e.admit(h)
 	}
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		_, err := e.verify(s, x509.ExtKeyUsageClientAuth)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/backoff"
 	"rotunda/internal/rendezvous"
 )
 
@@ -23,11 +24,12 @@ const (
 	// surveyPause is the minimum time between two surveys. surveyEvery is the interval while members are unreachable. In a large mesh,
 	// both are largeSlowdown times as long.
 	surveyPause, surveyEvery, largeSlowdown = time.Second, 5 * time.Second, 3
-	// backoffMax is the longest pause after a survey during which this node stalled.
-	backoffMax = 16 * time.Second
 	// writeOffAfter is how long a node in the majority must fail to reach a dead member before it stops counting and probing that member.
 	writeOffAfter = 30 * time.Second
 )
+
+// voidPause is the pause after surveys during which this node stalled.
+var voidPause = backoff.Policy{Min: surveyPause, Max: 16 * surveyPause}
 
 // Survey decides when to probe which members, and whether this node is isolated. Each round of probes is called a
 // survey. A Survey is not safe for concurrent use.
@@ -35,9 +37,10 @@ type Survey struct {
 	self      rotunda.NodeID
 	partition Partition
 	rounds    int
-	ended     time.Time     // end time of the last survey
-	backoff   time.Duration // the pause after the last survey if that was void; otherwise 0
-	minority  time.Time     // start of the current run of surveys that reached only a minority; zero: none
+	ended     time.Time // end time of the last survey
+	void      int       // consecutive void surveys
+	minority  time.Time // start of the current run of surveys that reached only a minority; zero: none
+	logOutage bool      // the last survey reached a majority without the log, so its absence is no sign of a partition
 	missing   map[rotunda.NodeID]absence
 	deciding  []rotunda.NodeID // the core nodes that count in the current survey; nil: all that it probes
 }
@@ -83,9 +86,11 @@ func (s *Survey) confirming() bool { return !s.minority.IsZero() && !s.partition
 
 // Next returns the time of the next survey, which may have passed. It returns false if none is needed until the evidence changes.
 func (s *Survey) Next(e Evidence) (at time.Time, needed bool) {
-	if s.backoff > 0 || e.Urgent || s.confirming() {
-		return s.ended.Add(s.backoff), true
+	if s.void > 0 || e.Urgent || s.confirming() {
+		return s.ended.Add(voidPause.Step(s.void)), true
 	}
+	s.logOutage = s.logOutage && !e.Log
+	e.Log = e.Log || s.logOutage
 	large, listed, news, open := large(e.Members), 0, s.partition.Isolated, false
 	for i := range e.Members {
 		m := &e.Members[i]
@@ -191,7 +196,7 @@ func (s *Survey) Record(r Round) (_ Partition, valid bool) {
 	s.rounds, s.ended = s.rounds+1, r.Ended
 	for id, probe := range r.Probes {
 		if r.Stalled && probe != Reachable && probe != Down && (s.partition.Reaches(id) || s.confirming()) {
-			s.backoff = min(max(2*s.backoff, surveyPause), backoffMax)
+			s.void++
 			return s.partition, false
 		}
 	}
@@ -244,7 +249,7 @@ func (s *Survey) Record(r Round) (_ Partition, valid bool) {
 	default:
 		s.minority, p.Majority = time.Time{}, r.Began
 	}
-	s.partition, s.missing, s.backoff = p, missing, 0
+	s.partition, s.missing, s.void, s.logOutage = p, missing, 0, !r.Log && !smaller
 	return p, true
 }
 

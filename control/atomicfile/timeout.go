@@ -9,6 +9,9 @@ import (
 // ErrStalled means that a disk operation has not finished in time. It may still finish later.
 var ErrStalled = errors.New("the disk does not respond")
 
+// A limit is waited out in steps, so that the time in which a busy process does not run is not blamed on the disk.
+const steps = 50
+
 // Timeout bounds the wait for disk operations, which cannot be interrupted. The zero value is ready to use.
 type Timeout struct {
 	overdue atomic.Int64 // the operations that are still running after their limit
@@ -28,12 +31,14 @@ func (t *Timeout) Do(limit time.Duration, op func() error) error {
 			t.overdue.Add(-1)
 		}
 	}()
-	select {
-	case err := <-result:
-		return err
-	case <-time.After(limit):
-		t.overdue.Add(1)
-		close(abandoned)
-		return ErrStalled
+	for range steps {
+		select {
+		case err := <-result:
+			return err
+		case <-time.After(limit / steps):
+		}
 	}
+	t.overdue.Add(1)
+	close(abandoned)
+	return ErrStalled
 }

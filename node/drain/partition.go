@@ -69,7 +69,7 @@ func DescribeIsolation(p plan.Partition) string {
 	}
 	cause := "they are down, or the network is partitioned"
 	if p.Confirmed {
-		cause = "TCP works, so check the firewall for UDP"
+		cause = "TCP works, so check the firewall for UDP, and whether they are busy"
 	}
 	return fmt.Sprintf("isolated: %d nodes do not answer on the cascade port, among them %v (%s)", len(p.Lost), ids, cause)
 }
