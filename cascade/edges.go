@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"rotunda"
 	"rotunda/cascade/link"
@@ -21,12 +22,12 @@ func (m *Mesh) Cores() []rotunda.Member {
 	return slices.DeleteFunc(m.Members(), func(n rotunda.Member) bool { return n.Edge })
 }
 
-// DialUplink connects this node, an edge, to a core node.
-func (m *Mesh) DialUplink(ctx context.Context, core rotunda.Member) (*link.Uplink, error) {
+// DialUplink connects this node, an edge, to a core node, which may be silent for patience.
+func (m *Mesh) DialUplink(ctx context.Context, core rotunda.Member, patience time.Duration) (*link.Uplink, error) {
 	if core.Edge {
 		return nil, fmt.Errorf("%s is an edge", core.ID)
 	}
-	return m.endpoint.DialUplink(ctx, core.Addresses.Cascade, peerauth.Identity{Region: core.Region, ID: core.ID})
+	return m.endpoint.DialUplink(ctx, core.Addresses.Cascade, peerauth.Identity{Region: core.Region, ID: core.ID}, patience)
 }
 
 // OnUplink makes f accept the streams that edges open to this node. f must not block for long.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -22,8 +21,6 @@ const ALPNUplink = "rotunda-uplink/1"
 const (
 	// uplinkStreamsMax limits the open streams of an uplink.
 	uplinkStreamsMax = 1 << 14
-	// Watch sends a heartbeat after each uplinkHeartbeat of silence, and fails after uplinkSilenceMax. It counts in steps of uplinkTick.
-	uplinkHeartbeat, uplinkSilenceMax, uplinkTick = 300 * time.Millisecond, 1700 * time.Millisecond, 100 * time.Millisecond
 	// uplinkWindow is the receive window of an edge for all streams together. It is large because clients that do not read
 	// hold on to a part of it.
 	uplinkWindow = 1 << 30
@@ -36,10 +33,11 @@ type Uplink struct {
 }
 
 // DialUplink connects to the core node want. If that node's certificate is an edge's, the error wraps ErrNotMember.
-func (e *Endpoint) DialUplink(ctx context.Context, address string, want peerauth.Identity) (*Uplink, error) {
+// The node may be silent for patience during the handshake. The uplink ends after PatienceMax without traffic.
+func (e *Endpoint) DialUplink(ctx context.Context, address string, want peerauth.Identity, patience time.Duration) (*Uplink, error) {
 	secure, config := e.clientTLS(want), quicConfig(-1)
 	secure.NextProtos = []string{ALPNUplink}
-	config.KeepAlivePeriod = idleMax / 2 // the only traffic of an uplink that is not watched
+	config.HandshakeIdleTimeout, config.MaxIdleTimeout = patience, PatienceMax
 	config.InitialConnectionReceiveWindow, config.MaxConnectionReceiveWindow = uplinkWindow, uplinkWindow
 	conn, err := e.dial(ctx, address, secure, config)
 	if err != nil {
@@ -63,36 +61,6 @@ func (u *Uplink) Open(ctx context.Context) (net.Conn, error) {
 
 // RoundTrip returns the smoothed round-trip time to the core node.
 func (u *Uplink) RoundTrip() time.Duration { return u.conn.ConnectionStats().SmoothedRTT }
-
-var errUplinkSilent = errors.New("the core node has stopped responding")
-
-// Watch detects a failure of the core node sooner than QUIC's idle timeout does, at the cost of more packets. It returns nil when ctx ends.
-// It counts ticks instead of reading a clock, so that a stalled edge does not blame its core node.
-func (u *Uplink) Watch(ctx context.Context) error {
-	ticker := time.NewTicker(uplinkTick)
-	defer ticker.Stop()
-	var received uint64
-	var silent time.Duration
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return nil
-		}
-		stats := u.conn.ConnectionStats()
-		silent += uplinkTick
-		switch {
-		case stats.PacketsReceived != received:
-			received, silent = stats.PacketsReceived, 0
-		case silent >= max(uplinkSilenceMax, uplinkHeartbeat+3*(stats.SmoothedRTT+4*stats.MeanDeviation)):
-			return errUplinkSilent
-		case silent%uplinkHeartbeat == 0 && silent < uplinkSilenceMax:
-			if err := u.conn.SendDatagram([]byte{0}); err != nil { // the core node's QUIC acknowledges it, and nothing reads it
-				return err
-			}
-		}
-	}
-}
 
 // Close ends the uplink and its streams.
 func (u *Uplink) Close() { u.conn.CloseWithError(0, "") }

@@ -57,19 +57,17 @@ func (u *Uplink) best(members []rotunda.Member) (rotunda.Member, bool) {
 	}), true
 }
 
-// better returns a core node that is in a better tier than the node id or much nearer, or nil. roundTrip is the uplink's own measurement.
+// better returns a core node that is in a better tier than the current one or much nearer. roundTrip is the uplink's own measurement.
 // An idle edge also moves to the node that its hash prefers at the same distance, because edges that start with the mesh all connect
-// to its first core node. better also reports whether id is still a member.
-func (u *Uplink) better(members []rotunda.Member, id rotunda.NodeID, roundTrip time.Duration, idle bool) (_ *rotunda.Member, member bool) {
-	i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == id })
+// to its first core node.
+func (u *Uplink) better(members []rotunda.Member, current rotunda.Member, roundTrip time.Duration, idle bool) (rotunda.Member, bool) {
 	best, ok := u.best(members)
-	if i < 0 || !ok || members[i].State == rotunda.Suspect {
-		return nil, i >= 0
+	if !ok || current.State == rotunda.Suspect {
+		return best, false
 	}
-	current := members[i]
 	nearer := best.RoundTrip > 0 && best.RoundTrip+nearerBy < cmp.Or(current.RoundTrip, roundTrip) && best.Region != current.Region
 	if gain := u.tier(current) - u.tier(best); gain > 0 || gain == 0 && nearer {
-		return &best, true
+		return best, true
 	}
 	var peers []rotunda.Member
 	for i := range members {
@@ -77,8 +75,6 @@ func (u *Uplink) better(members []rotunda.Member, id rotunda.NodeID, roundTrip t
 			peers = append(peers, *m)
 		}
 	}
-	if best, ok = u.best(peers); idle && ok && best.ID != id {
-		return &best, true
-	}
-	return nil, true
+	best, ok = u.best(peers)
+	return best, idle && ok && best.ID != current.ID && u.failed[best.ID].IsZero() && u.failed[current.ID].IsZero()
 }

@@ -1,7 +1,6 @@
 package edge
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,41 +20,47 @@ type connection struct {
 	latest atomic.Pointer[rotunda.Member] // a newer record of core, which may have restarted with another URL
 	stop   context.CancelCauseFunc
 
-	established chan struct{}   // closed after the first update, or when the connection fails before it
-	first       update          // valid once established is closed
-	transport   *http.Transport // likewise; nil if the connection failed before the first update
-	link        *link.Uplink    // likewise
-	updates     chan update     // the updates after the first; closed when the connection ends
-	err         error           // why it ended; valid once updates is closed, or established with a nil transport
-
-	activity activity
+	transport *http.Transport // set before the first update is reported
+	link      *link.Uplink    // likewise
 }
 
-// dial starts a connection to a core node.
-func (u *Uplink) dial(ctx context.Context, core rotunda.Member) *connection {
-	ctx, stop := context.WithCancelCause(ctx)
-	c := &connection{core: core, stop: stop, established: make(chan struct{}), updates: make(chan update)}
-	c.activity.wake = make(chan struct{}, 1)
-	u.tasks.Go(func() {
-		defer stop(nil)
-		err := u.carry(ctx, c)
-		c.err = cmp.Or(context.Cause(ctx), err)
-		if close(c.updates); c.transport == nil {
-			close(c.established)
+// event is a report from a connection. If only from is set, the core node responds again.
+type event struct {
+	from    *connection
+	update  *update
+	overdue bool  // the core node has stopped responding
+	err     error // the connection has ended
+}
+
+var errStarting = errors.New("the node is starting")
+
+// dial starts a connection to a core node, which reports to u.events until running ends.
+func (u *Uplink) dial(running context.Context, core rotunda.Member, patience time.Duration) *connection {
+	ctx, stop := context.WithCancelCause(running)
+	c := &connection{core: core, stop: stop}
+	report := func(e event) {
+		e.from = c
+		select {
+		case u.events <- e:
+		case <-running.Done():
 		}
+	}
+	u.tasks.Go(func() {
+		stop(u.carry(ctx, c, patience, report))
+		report(event{err: context.Cause(ctx)})
 	})
 	return c
 }
 
 // carry connects to the core node and reads its feed until the connection fails.
-func (u *Uplink) carry(ctx context.Context, c *connection) error {
-	timeout := time.AfterFunc(connectTimeout, func() { c.stop(context.DeadlineExceeded) })
-	defer timeout.Stop()
-	uplink, err := u.mesh.DialUplink(ctx, c.core)
+func (u *Uplink) carry(ctx context.Context, c *connection, patience time.Duration, report func(event)) error {
+	uplink, err := u.mesh.DialUplink(ctx, c.core, patience)
 	if err != nil {
 		return err
 	}
 	defer uplink.Close()
+	timeout := time.AfterFunc(2*patience, func() { c.stop(link.ErrBusy) })
+	defer timeout.Stop()
 	transport := &http.Transport{
 		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return uplink.Open(ctx) },
 		DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: streamIdleMax / 2,
@@ -71,35 +76,17 @@ func (u *Uplink) carry(ctx context.Context, c *connection) error {
 	}
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
-		return fmt.Errorf("the feed has the status %d", res.StatusCode)
+		return fmt.Errorf("%w (status %d)", errStarting, res.StatusCode)
 	}
-	feed := json.NewDecoder(res.Body)
-	if err := feed.Decode(&c.first); err != nil {
-		return err
-	}
-	timeout.Stop()
 	c.transport, c.link = transport, uplink
-	close(c.established)
-	u.tasks.Go(func() { u.monitor(ctx, c) })
-	for {
+	for feed := json.NewDecoder(res.Body); ; {
 		var next update
 		if err := feed.Decode(&next); err != nil {
 			return err
 		}
-		select {
-		case c.updates <- next:
-		case <-ctx.Done():
-			return ctx.Err()
+		first := timeout.Stop()
+		if report(event{update: &next}); first {
+			u.tasks.Go(func() { c.stop(c.probe(ctx, report)) })
 		}
-	}
-}
-
-var errReplaced = errors.New("another core node is better")
-
-// retire closes a connection that has been replaced, after the requests in flight have had time to finish.
-func (c *connection) retire() {
-	grace := time.AfterFunc(callTimeout, func() { c.stop(errReplaced) })
-	defer grace.Stop()
-	for range c.updates { // the new core node sends the same
 	}
 }

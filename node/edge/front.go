@@ -23,7 +23,7 @@ type front struct {
 // Attach makes a router place its requests as an edge. Call it before the router serves.
 func (u *Uplink) Attach(router *api.Router) { router.SetEdge(&front{router, router.Config(), u}) }
 
-// Core implements api.Edge. It may wait for the check of an idle uplink, so that no client is redirected to a node that has failed.
+// Core implements api.Edge. It may wait briefly while the edge changes its core node.
 func (f *front) Core() (rotunda.Member, bool) {
 	if c := f.uplink.acquire(context.Background()); c != nil {
 		return *cmp.Or(c.latest.Load(), &c.core), true

@@ -129,8 +129,13 @@ func (l *Log) Snapshots(ctx context.Context, id rotunda.RoomID) ([]eventlog.Snap
 	return call[[]eventlog.Snapshot](ctx, l.uplink, "snapshots", roomRequest{Room: id, Tickets: l.uplink.visits.tickets(id)})
 }
 
-// Ping implements eventlog.Log.
-func (l *Log) Ping(context.Context) (string, error) {
+// Ping implements eventlog.Log. It waits for the first connection, and during a change of the core node, because neither is an outage.
+func (l *Log) Ping(ctx context.Context) (string, error) {
+	select {
+	case <-l.uplink.ready:
+		l.uplink.acquire(ctx)
+	case <-ctx.Done():
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {

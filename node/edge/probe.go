@@ -2,8 +2,6 @@ package edge
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -13,70 +11,47 @@ import (
 )
 
 const (
-	// A busy edge sends a request every probeEvery, and replaces the uplink if the response takes longer than probeTimeout.
-	probeEvery, probeTimeout = 5 * time.Second, 4 * time.Second
-	// checkTimeout, plus three round trips, replaces probeTimeout when a client waits for the check of an idle uplink.
-	checkTimeout = 500 * time.Millisecond
-	// probeSize makes the request and the response fill a packet each, because a path may drop only large ones.
-	probeSize = 1200
+	// An edge sends its core node a request every probeEvery. A core node that has restarted answers it with a stateless reset.
+	probeEvery = 500 * time.Millisecond
+	// A response is overdue after twice the longest recent delay, within these bounds. That delay decays by 1/probeMemory with each probe.
+	overdueMin, overdueMax, probeMemory = 1300 * time.Millisecond, 4 * time.Second, 16
+	// One of fullEvery requests and its response have probeSize more bytes, because a path may drop only large packets.
+	fullEvery, probeSize = 10, 1200
 )
 
-var errStalled = errors.New("the uplink passes keepalives but no requests")
-
-// monitor stops c if it fails while the edge is busy. It sends nothing while the edge is idle. It returns when ctx ends.
-func (u *Uplink) monitor(ctx context.Context, c *connection) {
-	defer c.activity.close()
-	for {
-		select {
-		case <-c.activity.wake:
-		case <-ctx.Done():
-			return
+// probe reports when the core node stops responding and when it responds again, until the connection fails.
+func (c *connection) probe(ctx context.Context, report func(event)) error {
+	var longest time.Duration
+	for i := 1; wait.Sleep(ctx, probeEvery); i++ {
+		began, reported := time.Now(), make(chan struct{})
+		overdue := time.AfterFunc(min(max(2*longest, overdueMin), overdueMax), func() {
+			report(event{overdue: true})
+			close(reported)
+		})
+		err := c.echo(ctx, i%fullEvery == 0)
+		if !overdue.Stop() && err == nil {
+			<-reported
+			report(event{})
 		}
-		if c.activity.checking() {
-			if err := c.echo(ctx, checkTimeout+3*c.link.RoundTrip()); err != nil {
-				if current := u.current.Load(); current == c || current == nil { // otherwise the edge has already moved
-					u.idleFailedAt.Store(new(time.Now()))
-				}
-				c.stop(fmt.Errorf("check the idle uplink: %w", err))
-				return
-			}
-			c.activity.endCheck()
+		if err != nil {
+			return err
 		}
-		if err := u.probeWhileBusy(ctx, c); err != nil {
-			c.stop(err)
-			return
-		}
-	}
-}
-
-// probeWhileBusy returns nil when the edge has become idle, and an error when the core node stops answering requests.
-func (u *Uplink) probeWhileBusy(ctx context.Context, c *connection) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	u.tasks.Go(func() {
-		if err := c.link.Watch(ctx); err != nil {
-			c.stop(err)
-		}
-	})
-	for wait.Sleep(ctx, probeEvery) {
-		if !u.log.hasRooms() && c.activity.rest(u.requested) {
-			return nil
-		}
-		if errors.Is(c.echo(ctx, probeTimeout), context.DeadlineExceeded) { // the feed reports the other failures
-			return errStalled
-		}
+		longest = max(longest-longest/probeMemory, min(time.Since(began), overdueMax))
 	}
 	return ctx.Err()
 }
 
-// echo makes one request. Any status counts as an answer, because older core nodes lack the route.
-func (c *connection) echo(ctx context.Context, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://core/echo?"+strings.Repeat("x", probeSize), nil)
+// echo makes one request.
+func (c *connection) echo(ctx context.Context, full bool) error {
+	method, url := http.MethodHead, "http://core/echo"
+	if full {
+		method, url = http.MethodGet, url+"?"+strings.Repeat("x", probeSize)
+	}
+	q, err := http.NewRequestWithContext(ctx, method, url, nil)
 	if err != nil {
 		return err
 	}
+	q.Header.Set("User-Agent", "") // omits the header
 	res, err := c.transport.RoundTrip(q)
 	if err != nil {
 		return err
@@ -86,6 +61,9 @@ func (c *connection) echo(ctx context.Context, timeout time.Duration) error {
 	return err
 }
 
-func serveEcho(w http.ResponseWriter, _ *http.Request) {
-	_, _ = w.Write(make([]byte, probeSize)) // the edge detects a failure
+func serveEcho(w http.ResponseWriter, r *http.Request) {
+	w.Header()["Date"] = nil // omits the header
+	if r.Method == http.MethodGet {
+		_, _ = w.Write(make([]byte, probeSize)) // the edge detects a failure
+	}
 }

@@ -7,9 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,22 +18,10 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
 	"rotunda/control/room"
-	"rotunda/internal/wait"
 )
 
-const (
-	// connectTimeout limits the handshake with a core node and its first update.
-	connectTimeout = 3 * time.Second
-	// connectRetry is the pause between two attempts, and a core node that failed is the last choice for avoidFor.
-	connectRetry, avoidFor = 100 * time.Millisecond, 30 * time.Second
-	// While attempts keep failing, the pause doubles up to retryPerMember for each member and at most retryMax, so that the edges of a
-	// large mesh do not overload the core nodes with handshakes.
-	retryPerMember, retryMax = 30 * time.Millisecond, 4 * time.Second
-	// switchWait is how long a request waits for the edge to connect to another core node.
-	switchWait = time.Second
-	// reconsiderEvery is how often an edge looks for a better core node.
-	reconsiderEvery = 2 * time.Second
-)
+// For switchWait after an edge has lost its core node, requests wait for another one.
+const switchWait = 1500 * time.Millisecond
 
 var errNoCore = fmt.Errorf("%w: this edge cannot reach a core node", eventlog.ErrUnavailable)
 
@@ -45,16 +31,15 @@ type Uplink struct {
 	mesh   *cascade.Mesh
 	logger *slog.Logger
 
-	current atomic.Pointer[connection] // nil while there is none
-	ready   chan struct{}              // closed after the first update
-	visits  visits
-	log     *Log
-	failed  map[rotunda.NodeID]time.Time // owned by Run
-	tasks   sync.WaitGroup               // the goroutines of Run
-
-	usedAt       atomic.Pointer[time.Time] // when a request last needed the core node
-	proxying     atomic.Int64              // clients' requests in progress
-	idleFailedAt atomic.Pointer[time.Time] // when an idle uplink or its check failed; nil once there is a new connection
+	current  atomic.Pointer[connection]    // nil while no core node responds
+	switched atomic.Pointer[chan struct{}] // closed when requests need no longer wait for current; nil before the first loss
+	ready    chan struct{}                 // closed after the first update
+	visits   visits
+	log      *Log
+	events   chan event                   // from the connections to Run; never closed
+	failed   map[rotunda.NodeID]time.Time // owned by Run
+	tasks    sync.WaitGroup               // the goroutines of Run
+	proxying atomic.Int64                 // clients' requests in progress
 }
 
 // Receivers take what the feed delivers besides the rooms' logs.
@@ -68,7 +53,7 @@ type Receivers struct {
 
 // NewUplink returns the Uplink of the edge self. Call Run to start it.
 func NewUplink(self rotunda.Member, mesh *cascade.Mesh, logger *slog.Logger) *Uplink {
-	u := &Uplink{self: self, mesh: mesh, logger: logger, ready: make(chan struct{}), failed: map[rotunda.NodeID]time.Time{}}
+	u := &Uplink{self: self, mesh: mesh, logger: logger, ready: make(chan struct{}), events: make(chan event), failed: map[rotunda.NodeID]time.Time{}}
 	u.log = newLog(u)
 	return u
 }
@@ -89,121 +74,21 @@ func (u *Uplink) Core() rotunda.NodeID {
 
 // AwaitCore waits briefly for an uplink, in case the edge is changing its core node. The error wraps control.ErrUnavailable.
 func (u *Uplink) AwaitCore(ctx context.Context) error {
-	u.acquire(ctx)
-	ctx, cancel := context.WithTimeout(ctx, switchWait)
-	defer cancel()
-	for u.Core() == "" {
-		if !wait.Sleep(ctx, connectRetry) {
-			return fmt.Errorf("%w: this edge cannot reach a core node", control.ErrUnavailable)
-		}
+	if u.acquire(ctx) == nil {
+		return fmt.Errorf("%w: this edge cannot reach a core node", control.ErrUnavailable)
 	}
 	return nil
 }
 
-// Run keeps the uplink connected until ctx ends.
-func (u *Uplink) Run(ctx context.Context, to Receivers) error {
-	u.visits.setConnected(to.Connected)
-	defer u.tasks.Wait()
-	u.tasks.Go(func() { u.renewTickets(ctx) })
-	for pause := connectRetry; ; {
-		members := u.mesh.Members()
-		if core, ok := u.best(members); ok {
-			c := u.connect(ctx, core)
-			connected := time.Now()
-			for c != nil {
-				c = u.use(ctx, c, to)
-			}
-			u.current.Store(nil)
-			pause = min(2*pause, time.Duration(len(members))*retryPerMember, retryMax)
-			if time.Since(connected) > retryMax {
-				pause = 0
-			}
-		}
-		pause = max(pause, connectRetry)
-		if !wait.Sleep(ctx, max(pause-rand.N(pause/2), connectRetry)) {
-			return nil
-		}
-	}
-}
-
-// recordFailure makes a core node the last choice for a while.
-func (u *Uplink) recordFailure(ctx context.Context, core rotunda.NodeID, err error) {
-	if ctx.Err() != nil {
-		return
-	}
-	if time.Since(u.failed[core]) > avoidFor {
-		u.logger.Warn("cannot use a core node", "peer", core, "error", err)
-	}
-	u.failed[core] = time.Now()
-}
-
-// use makes c the current connection and applies its feed. It returns nil if the connection fails. If another core node is better,
-// it returns a working connection to that node, so that requests do not fail during the move.
-func (u *Uplink) use(ctx context.Context, c *connection, to Receivers) *connection {
-	var candidate *connection // is being established
-	var established <-chan struct{}
-	u.current.Store(c)
-	u.apply(c.first, true, to)
-	u.idleFailedAt.Store(nil) // the waiting requests now see the current bans
-	if u.busy() {
-		c.activity.start(false)
-	}
-	u.logger.Info("connected to a core node", "peer", c.core.ID, "region", c.core.Region)
-	reconsider := time.NewTicker(reconsiderEvery)
-	defer reconsider.Stop()
-	for {
+// acquire returns the connection for a request, or nil. If the edge has just lost its core node, it waits for the next one and its bans.
+func (u *Uplink) acquire(ctx context.Context) *connection {
+	if switched := u.switched.Load(); switched != nil {
 		select {
-		case next, open := <-c.updates:
-			if open {
-				u.apply(next, false, to)
-				continue
-			}
-			if !u.busy() {
-				u.idleFailedAt.Store(new(time.Now()))
-			}
-			u.current.Store(nil)
-			u.recordFailure(ctx, c.core.ID, c.err)
-			return u.await(ctx, candidate)
-		case <-reconsider.C:
-			u.visits.prune()
-			members := u.mesh.Members()
-			if i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == c.core.ID }); i >= 0 {
-				c.latest.Store(new(members[i]))
-			}
-			better, member := u.better(members, c.core.ID, c.link.RoundTrip(), !u.busy())
-			if !member {
-				c.stop(errNotMember)
-			} else if better != nil && candidate == nil {
-				candidate = u.dial(ctx, *better)
-				established = candidate.established
-			}
-		case <-established:
-			if next := u.await(ctx, candidate); next != nil {
-				u.tasks.Go(c.retire)
-				return next
-			}
-			candidate, established = nil, nil
+		case <-*switched:
+		case <-ctx.Done():
 		}
 	}
-}
-
-var errNotMember = errors.New("the core node is no longer a member")
-
-// connect returns a working connection to a core node, or nil.
-func (u *Uplink) connect(ctx context.Context, core rotunda.Member) *connection {
-	return u.await(ctx, u.dial(ctx, core))
-}
-
-// await returns c once it has received its first update. It returns nil if c fails before that, or is nil.
-func (u *Uplink) await(ctx context.Context, c *connection) *connection {
-	if c == nil {
-		return nil
-	}
-	if <-c.established; c.transport == nil {
-		u.recordFailure(ctx, c.core.ID, c.err)
-		return nil
-	}
-	return c
+	return u.current.Load()
 }
 
 func (u *Uplink) apply(next update, first bool, to Receivers) {

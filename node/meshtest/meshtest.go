@@ -70,10 +70,11 @@ type Mesh struct {
 	nodes []*Node
 	stops []func() // of the Servers
 
-	logRegion rotunda.Region
-	seed      uint64
-	output    io.Writer                        // for logs
-	shared    map[rotunda.Region]clientMachine // see sharedMachine
+	logRegion  rotunda.Region
+	onHardware bool // startNode runs each node on its replay.Machine
+	seed       uint64
+	output     io.Writer                        // for logs
+	shared     map[rotunda.Region]clientMachine // see sharedMachine
 
 	mu       sync.Mutex // guards what follows
 	losses   []*loss
@@ -108,7 +109,7 @@ type machine struct {
 	logAccess gate           // closed while the control log is unreachable
 	timers    gate           // closed while the node is frozen
 	leap      atomic.Int64   // the error of the wall clock, in nanoseconds
-	hardware  replay.Machine // only the random story runs its nodes on it
+	hardware  replay.Machine // only the random and the wide stories run their nodes on it
 }
 
 // Options configure a mesh.
@@ -240,13 +241,18 @@ func (m *Mesh) startNode(id rotunda.NodeID, region rotunda.Region, on *machine) 
 	var err error
 	n.node, err = node.New(cfg, opts)
 	m.check(err)
-	go func() {
+	run := func() {
 		defer close(n.done)
 		defer cancel()
 		if err := n.node.Run(ctx); err != nil {
 			m.t.Errorf("%s stopped with an error: %v", n.ID, err)
 		}
-	}()
+	}
+	if m.onHardware {
+		replay.On(&n.hardware, func() { go run() })
+	} else {
+		go run()
+	}
 	return n
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/internal/network/memnet"
+	"rotunda/internal/replay"
 	"rotunda/node/config"
 	"rotunda/node/env"
 	"rotunda/sim"
@@ -31,7 +32,7 @@ type wideMesh struct {
 
 // startWide starts all nodes at the same instant, and does not wait for them. Their logs are too long for the test's output.
 // They go to a file, which `go test -artifacts` keeps.
-func startWide(t *testing.T, s shape) *wideMesh {
+func startWide(t *testing.T, s shape, atCores prices) *wideMesh {
 	w := &wideMesh{shape: s, cpus: map[*Node]*cpuMeter{}}
 	logs, err := os.Create(filepath.Join(t.ArtifactDir(), "nodes.log"))
 	noError(t, err)
@@ -41,9 +42,16 @@ func startWide(t *testing.T, s shape) *wideMesh {
 		Env: func(n *Node, e *env.Env) {
 			w.cpus[n] = &cpuMeter{since: time.Now()}
 			e.CPU, e.Memory = w.cpus[n].read, func() int64 { return 0 }
+			p := atCores
+			if n.edge {
+				p = ordinary
+			}
+			if n.hardware.Cost = int64(p.wake); replay.Enabled {
+				e.Network = pricedNetwork{e.Network, p, &n.hardware}
+			}
 		},
 	}, w.region(0))
-	w.output = logs
+	w.output, w.onHardware = logs, true
 	for i := range s.cores {
 		w.addNode(w.region(i*s.regions/s.cores), false)
 	}
@@ -120,7 +128,8 @@ func (n *Node) unhealthy(running map[rotunda.NodeID]bool) string {
 func (w *wideMesh) awaitHealthy(story string) (healthy bool) {
 	const stable = 2 * time.Second
 	began := time.Now()
-	for since := began; time.Since(since) <= stable; time.Sleep(time.Second) {
+	since := began
+	for ; time.Since(since) <= stable; time.Sleep(time.Second) {
 		found := w.unhealthy()
 		if len(found) > 0 {
 			since = time.Now().Add(time.Second)
@@ -129,10 +138,8 @@ func (w *wideMesh) awaitHealthy(story string) (healthy bool) {
 			w.t.Errorf("%s: %d nodes are unhealthy after %v, such as\n%s", story, len(found), time.Since(began), strings.Join(found[:min(len(found), 4)], "\n"))
 			return false
 		}
-		if time.Since(since) == stable {
-			WantAtMost(w.t, story+": all nodes are healthy after", since.Sub(began), healthyMax)
-		}
 	}
+	WantAtMost(w.t, story+": all nodes are healthy after", since.Sub(began), healthyMax)
 	return true
 }
 

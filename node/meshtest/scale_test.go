@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"rotunda"
@@ -44,10 +43,10 @@ func TestWideMesh(t *testing.T) {
 	if *meshNodes > referenceSize {
 		defer debug.SetGCPercent(debug.SetGCPercent(100)) // the nodes keep gigabytes
 		t.Run("reference", func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { reference = startAtOnce(t, referenceSize).measureCosts() })
+			onMachine(t, func(t *testing.T) { reference = startAtOnce(t, referenceSize).measureCosts() })
 		})
 	}
-	synctest.Test(t, func(t *testing.T) {
+	onMachine(t, func(t *testing.T) {
 		w := startAtOnce(t, *meshNodes)
 		if c := w.measureCosts(); reference != (costs{}) {
 			wantNumber(t, "growth of the traffic for a join", c.join/reference.join, growthMax)
@@ -57,6 +56,7 @@ func TestWideMesh(t *testing.T) {
 		w.loadChanges()
 		w.regionDies()
 		w.coresStall()
+		w.coresRestart()
 	})
 }
 
@@ -68,7 +68,7 @@ func wantNumber(t *testing.T, what string, got, limit float64) {
 }
 
 func startAtOnce(t *testing.T, nodes int) *wideMesh {
-	w := startWide(t, shapeOf(nodes))
+	w := startWide(t, shapeOf(nodes), ordinary)
 	if !w.awaitHealthy(fmt.Sprint(nodes, " nodes start at once")) {
 		t.FailNow()
 	}
@@ -211,6 +211,20 @@ func (w *wideMesh) coresStall() {
 	}
 	w.awaitHealthy(story)
 	w.wantNoLoss(story, cores...) // their clients give up after 10 s without a packet
+}
+
+// coresRestart kills all core nodes, and starts them again before gossip has noticed.
+func (w *wideMesh) coresRestart() {
+	cores := slices.DeleteFunc(w.running(), func(n *Node) bool { return n.edge })
+	for _, n := range cores {
+		w.Kill(n)
+	}
+	for _, n := range cores {
+		n.await("stopped", n.done)
+		n.host.Reboot()
+		w.nodes[slices.Index(w.nodes, n)] = w.startNode(n.ID, n.Region, n.machine)
+	}
+	w.awaitHealthy("all core nodes restart")
 }
 
 // regionDies kills the region that forwards the most audio, apart from those of the home and the log.

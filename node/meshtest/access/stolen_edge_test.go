@@ -84,7 +84,7 @@ func stealEdge(t *testing.T, p *meshtest.EdgePool) (*thief, []byte) {
 	t.Cleanup(running.Wait)
 	p.Await("the thief has joined", func() bool { return len(th.mesh.Members()) == 2 && p.Permanent.CountAlive() == 2 })
 	th.core = th.mesh.Members()[1] // sorted by ID
-	link, err := th.mesh.DialUplink(t.Context(), th.core)
+	link, err := th.mesh.DialUplink(t.Context(), th.core, 2*time.Second)
 	noError(t, err)
 	t.Cleanup(link.Close)
 	th.uplink = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{

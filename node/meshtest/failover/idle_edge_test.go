@@ -2,6 +2,7 @@ package failover_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,30 +15,27 @@ import (
 func TestIdleEdgeSendsLittle(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const seconds, idleMax = 20, 30 // bytes a second
+		const seconds, idleMax = 20, 1000 // bytes a second
 		m := startEdgeMesh(t)
-		rate := func() int {
-			links := memnet.Port{Number: 7443}
-			before := m.near.Host().Traffic()[links].Sent
-			time.Sleep(seconds * time.Second)
-			return (m.near.Host().Traffic()[links].Sent - before) / seconds
-		}
-		m.near.Guest("ada")
-		busy := rate()
-		time.Sleep(20 * time.Second)
-		idle := rate()
-		if t.Logf("bytes a second: %d while busy, %d while idle", busy, idle); idle > idleMax {
+		links := memnet.Port{Number: 7443}
+		before := m.near.Host().Traffic()[links].Sent
+		time.Sleep(seconds * time.Second)
+		idle := (m.near.Host().Traffic()[links].Sent - before) / seconds
+		if t.Logf("%d bytes a second", idle); idle > idleMax {
 			t.Errorf("an idle edge sends %d bytes a second, want at most %d", idle, idleMax)
 		}
 	})
 }
 
-// An idle edge does not monitor its uplink closely. Its first requests must nevertheless succeed, and respect a ban that it has missed.
+// An idle edge replaces a failed uplink before a request needs it, and receives the bans that it has missed.
 func TestIdleEdgeChecksItsUplink(t *testing.T) {
 	t.Parallel()
-	for name, fault := range map[string]func(edgeMesh){
-		"the core node dies":     func(m edgeMesh) { m.Kill(m.eu) },
-		"large packets are lost": func(m edgeMesh) { m.eu.LinkTo(m.near).SetLimits(memnet.Limits{MTU: 100}) },
+	for name, c := range map[string]struct {
+		fault   func(edgeMesh)
+		noticed time.Duration
+	}{
+		"the core node dies":     {func(m edgeMesh) { m.Kill(m.eu) }, 2 * time.Second},
+		"large packets are lost": {func(m edgeMesh) { m.eu.LinkTo(m.near).SetLimits(memnet.Limits{MTU: 100}) }, 7 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -48,8 +46,11 @@ func TestIdleEdgeChecksItsUplink(t *testing.T) {
 				if core := m.near.Parts().Core; core != m.eu.ID {
 					t.Fatalf("the edge uses %q, want %s", core, m.eu.ID)
 				}
-				fault(m)
+				c.fault(m)
+				failed := time.Now()
 				olga.Expect(http.StatusNoContent, "PUT", "/v1/operator/bans/"+string(bob.User), `{"reason":"Spam"}`)
+				m.AwaitEvery(time.Millisecond, "the edge notices the fault", func() bool { return m.near.Parts().Core != m.eu.ID })
+				meshtest.WantAtMost(t, "noticing the fault", time.Since(failed), c.noticed)
 				meshtest.WantAtMost(t, "the first requests", meshtest.Took(func() {
 					listed := meshtest.WhenDone(func() { ada.Expect(http.StatusOK, "GET", "/v1/rooms", "") })
 					if r := bob.Request("POST", api.RoomPath(room, "/whep"), "v=0", "Content-Type", "application/sdp"); r.Status != http.StatusForbidden {
@@ -76,5 +77,29 @@ func TestIdleEdgeHoldsARequestWhileItReconnects(t *testing.T) {
 			t.Fatalf("the edge has moved to %s without a gap", core)
 		}
 		meshtest.WantAtMost(t, "the request", meshtest.Took(func() { ada.CreateRoom() }), 1500*time.Millisecond)
+	})
+}
+
+func TestEdgeKeepsASlowCoreAndNoticesItsRestart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.Start(t, "us-east")
+		core, edge := m.Nth(0), m.AddEdge("eu-west")
+		connections := func() int { return strings.Count(edge.Logged(), "connected to a core node") }
+		time.Sleep(40 * time.Second)
+		if log := core.Logged() + edge.Logged(); strings.Contains(log, "level=WARN") {
+			t.Errorf("a healthy start has logged a warning:\n%s", log)
+		}
+		thaw := m.Freeze(core)
+		time.Sleep(8 * time.Second)
+		thaw()
+		time.Sleep(40 * time.Second)
+		if edge.Parts().Core != core.ID || connections() != 1 {
+			t.Errorf("after a stall, the edge uses %q and has connected %d times, want once", edge.Parts().Core, connections())
+		}
+		m.Restart(core)
+		meshtest.WantAtMost(t, "reconnecting to the restarted core node", meshtest.Took(func() {
+			m.Await("the edge has reconnected", func() bool { return connections() == 2 })
+		}), 2*time.Second)
 	})
 }
