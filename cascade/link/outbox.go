@@ -31,7 +31,7 @@ func (o *outbox) put(m wire.Message, lenMax int) bool {
 		o.buf = wire.AppendMessage(o.buf, m)
 	}
 	o.mu.Unlock()
-	o.ring()
+	wait.Notify(o.wake)
 	return ok
 }
 
@@ -47,11 +47,9 @@ func (o *outbox) note(k noteKey, m wire.Message) bool {
 		o.queue = append(o.queue, k)
 	}
 	o.mu.Unlock()
-	o.ring()
+	wait.Notify(o.wake)
 	return ok
 }
-
-func (o *outbox) ring() { wait.Notify(o.wake) }
 
 // take returns what is to be sent next, empty when nothing waits: all messages and some notes. spare is used for what comes
 // next.

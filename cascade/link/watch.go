@@ -19,12 +19,10 @@ type signals struct {
 	wake chan struct{} // capacity 1; makes watch read the signals before its next tick. Never closed
 }
 
-func (s *signals) notify() { wait.Notify(s.wake) }
-
 // sentFrames records that the writer has sent frames.
 func (s *signals) sentFrames() {
 	if !s.frames.Swap(true) && !s.fast.Load() {
-		s.notify()
+		wait.Notify(s.wake)
 	}
 }
 
@@ -35,7 +33,7 @@ func (l *Link) SetBusy(busy bool) { l.signals.busy.Store(busy) }
 // trip, the link ends. Probe does not block.
 func (l *Link) Probe() {
 	if !l.signals.probe.Swap(true) {
-		l.signals.notify()
+		wait.Notify(l.signals.wake)
 	}
 }
 
@@ -54,7 +52,7 @@ func (l *Link) received(typ wire.DatagramType, rest []byte) {
 		}
 	}
 	if fast && !s.peerFast.Swap(true) {
-		s.notify()
+		wait.Notify(s.wake)
 	}
 }
 
@@ -94,7 +92,7 @@ func (l *Link) watch(ctx context.Context, h Handler) error {
 		packets = stats.PacketsReceived
 		s.fast.Store(v.sending == fastEvery)
 		if v.sending != fastEvery && s.frames.Load() { // sentFrames may have read the previous value of fast
-			s.notify()
+			wait.Notify(s.wake)
 		}
 		if out.restart {
 			tick.Reset(v.every)

@@ -25,6 +25,7 @@ import (
 	"rotunda/cmd/rotunda/internal/sockets"
 	"rotunda/cmd/rotunda/internal/up"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 )
 
 // patience is how long a test waits for what real processes do in a second.
@@ -42,10 +43,7 @@ func newTranscript() *transcript { return &transcript{more: make(chan struct{}, 
 func (s *transcript) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	select {
-	case s.more <- struct{}{}:
-	default:
-	}
+	wait.Notify(s.more)
 	return s.text.Write(p)
 }
 

@@ -113,11 +113,9 @@ func (l *Ledger) flushIfDue(now time.Time, n Name) {
 	unshared := l.status(now, n).spent() && !l.rows[n].add(now, l.limits.of(n), 0).Spent
 	if (pending >= flushAt || unshared) && len(l.due) < pendingMax {
 		l.due[n] = true
-		l.notify()
+		wait.Notify(l.wake)
 	}
 }
-
-func (l *Ledger) notify() { wait.Notify(l.wake) }
 
 // Spent returns the mesh's spent budgets in order of their names. It does not block.
 func (l *Ledger) Spent() []Status {
@@ -167,7 +165,7 @@ func (l *Ledger) Run(ctx context.Context) error {
 		case <-l.wake:
 			err := l.syncDue(ctx)
 			if l.jobs.Record(jobstatus.StorageBudgets, "", err); err != nil && wait.Sleep(ctx, retryWait) {
-				l.notify()
+				wait.Notify(l.wake)
 			}
 		}
 	}
@@ -189,7 +187,7 @@ func (l *Ledger) changed(changes []eventlog.RowChange) {
 			l.due[n] = false
 		}
 	}
-	l.notify()
+	wait.Notify(l.wake)
 }
 
 // syncDue reads and writes the rows that are due. After an error, the remaining ones stay due.

@@ -11,6 +11,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/logstate"
+	"rotunda/internal/wait"
 )
 
 // Refusals is the part of the state that an edge needs to check tokens and nodes. It names no room, reason or operator.
@@ -120,7 +121,7 @@ func (s *Store) ApplyRefusals(c RefusalChange) {
 		applyChange(st.RevokedNodes, c.Removed.Nodes, c.Added.Nodes)
 		st.Facts, st.SignOutsMoved, st.LastMovedSignOut = facts+1, c.Added.SignOutsMoved, c.Added.LastMovedSignOut
 	})
-	s.tell()
+	wait.Notify(s.changed)
 }
 
 // RowsForEdge reads rows of the table for an edge, which may read only profiles and sign-outs.

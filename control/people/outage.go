@@ -10,6 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control/logstate"
 	"rotunda/control/outbox"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -102,7 +103,7 @@ func (s *Store) hold(f Fact, own bool) (err error) {
 		}
 		s.held[f.ID] = heldFact{f, own}
 		s.over.Apply(f)
-		s.tell()
+		wait.Notify(s.changed)
 		s.outbox.Wake()
 	})
 	return err

@@ -99,7 +99,7 @@ func New(cfg Config) *Store {
 			Decode: func(data []byte) (*State, error) {
 				state, err := decodeState(data)
 				if err == nil {
-					s.tell()
+					wait.Notify(s.changed)
 				}
 				return state, err
 			},
@@ -183,7 +183,7 @@ func (s *Store) renew(ctx context.Context) error {
 			s.cfg.Logger.Error("a ban, revocation or deletion is no longer in effect", "type", f.Type, "user", f.User, "room", f.Room, "error", err)
 		}
 	}
-	s.tell()
+	wait.Notify(s.changed)
 	return nil
 }
 
@@ -238,12 +238,9 @@ func (s *Store) apply(st *State, e eventlog.Entry) {
 	st.Apply(f)
 	switch f.Type {
 	case FactRevoked, FactSignedOut, FactBanned:
-		s.tell()
+		wait.Notify(s.changed)
 	}
 }
-
-// tell says that there may be somebody more to refuse.
-func (s *Store) tell() { wait.Notify(s.changed) }
 
 type keyOf struct{}
 

@@ -231,7 +231,7 @@ func (c *Cache) list() {
 		if time.Since(n.used) > keepUnused {
 			delete(c.names, name)
 		} else if n.confirm(own) {
-			c.markChanged()
+			wait.Notify(c.changed)
 		}
 	}
 }
@@ -244,8 +244,6 @@ func (c *Cache) ownAddresses(needed bool) []netip.Addr {
 	own, _ := c.InterfaceAddrs() // without them, no address of this node is confirmed
 	return withoutLoopback(own)
 }
-
-func (c *Cache) markChanged() { wait.Notify(c.changed) }
 
 // refreshListed starts the lookups that are due.
 func (c *Cache) refreshListed() {
@@ -274,7 +272,7 @@ func (c *Cache) refresh(name string, n *cachedName) <-chan struct{} {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if n.err = err; err == nil && n.update(ips, own) {
-			c.markChanged()
+			wait.Notify(c.changed)
 		}
 		close(n.answer)
 		n.answer = nil

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"rotunda/internal/wait"
 	"rotunda/node/tlsreload"
 )
 
@@ -31,8 +30,6 @@ func (s *Service) watchTokens(ctx context.Context, tokens *Tokens) {
 		}
 	}
 }
-
-func (s *Service) tokensChanged() { wait.Notify(s.changed) }
 
 // Expiries returns when the pools' tokens stop admitting new machines.
 func (s *Service) Expiries(now time.Time) []tlsreload.Expiry {

@@ -11,6 +11,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/audit"
+	"rotunda/internal/wait"
 	"rotunda/node/pki"
 )
 
@@ -70,7 +71,7 @@ func (s *Service) changeTokens(ctx context.Context, change func(context.Context,
 	defer cancel()
 	err := change(ctx, s.tokens.Load())
 	if err == nil {
-		s.tokensChanged()
+		wait.Notify(s.changed)
 	}
 	return err
 }

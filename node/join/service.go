@@ -21,6 +21,7 @@ import (
 	"rotunda/control/eventlog/etcd"
 	"rotunda/internal/network"
 	"rotunda/internal/textfile"
+	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/config"
 	"rotunda/node/internal/httpserver"
@@ -107,7 +108,7 @@ func (s *Service) RevokeTokens(ctx context.Context, match func(Info) bool) error
 	if tokens == nil {
 		return errStarting
 	}
-	defer s.tokensChanged()
+	defer wait.Notify(s.changed)
 	all, err := tokens.List(ctx)
 	for _, t := range all {
 		if err == nil && t.Revoked.IsZero() && match(t) {

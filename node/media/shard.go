@@ -81,8 +81,6 @@ func newShard(s *Server, index int) *shard {
 	return sh
 }
 
-func (sh *shard) signal() { wait.Notify(sh.wake) }
-
 func (sh *shard) order(o order) {
 	sh.mu.Lock()
 	if (o.kind == orderAgain || o.kind == orderNACK) && len(sh.orders) >= ordersMax {
@@ -91,7 +89,7 @@ func (sh *shard) order(o order) {
 	}
 	sh.orders = append(sh.orders, o)
 	sh.mu.Unlock()
-	sh.signal()
+	wait.Notify(sh.wake)
 }
 
 // push queues a copy of p.
@@ -103,7 +101,7 @@ func (sh *shard) push(for_ recipients, now time.Time, p *egress.Packet) {
 		sh.lose(now)
 	}
 	if for_.room == nil || for_.room.listeners.Load() > smallRoom || sh.server.reading.Load() == 0 {
-		sh.signal()
+		wait.Notify(sh.wake)
 	}
 }
 
@@ -193,7 +191,7 @@ func (sh *shard) help() {
 		return
 	}
 	if !sh.turn.TryLock() {
-		sh.signal()
+		wait.Notify(sh.wake)
 		return
 	}
 	sh.work()

@@ -72,11 +72,9 @@ func (c *stream) put(b []byte) (dropped bool) {
 	*place = append(binary.BigEndian.AppendUint16((*place)[:0], uint16(len(b))), b...)
 	c.n++
 	c.mu.Unlock()
-	c.signal()
+	wait.Notify(c.ready)
 	return dropped
 }
-
-func (c *stream) signal() { wait.Notify(c.ready) }
 
 // take appends everything that waits to b. ok is false if the connection is closed or has nothing more to write.
 func (c *stream) take(b []byte) (_ []byte, ok bool) {
@@ -96,7 +94,7 @@ func (c *stream) close() {
 	c.mu.Lock()
 	c.closed = true
 	c.mu.Unlock()
-	c.signal()
+	wait.Notify(c.ready)
 	_ = c.conn.Close()
 }
 
@@ -105,7 +103,7 @@ func (c *stream) end() {
 	c.mu.Lock()
 	c.ending = true
 	c.mu.Unlock()
-	c.signal()
+	wait.Notify(c.ready)
 }
 
 // write sends what is queued until the connection is closed.

@@ -25,6 +25,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/eventlogtest"
 	"rotunda/internal/timing"
+	"rotunda/internal/wait"
 )
 
 // authority is a CA that writes certificates into a folder.
@@ -328,10 +329,7 @@ func TestClosesWhileAsked(t *testing.T) {
 					if _, err := remote.Ping(asking); err != nil {
 						continue
 					}
-					select {
-					case answers <- struct{}{}:
-					default:
-					}
+					wait.Notify(answers)
 				}
 			})
 		}

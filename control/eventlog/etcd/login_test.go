@@ -17,6 +17,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/internal/dependency"
+	"rotunda/internal/wait"
 )
 
 // startExternal runs an etcd that has authentication enabled. The user "rotunda" may read and write the log's prefix, and
@@ -102,10 +103,7 @@ func TestLogin(t *testing.T) {
 				if len(entries) > 0 {
 					signal = received
 				}
-				select {
-				case signal <- struct{}{}:
-				default:
-				}
+				wait.Notify(signal)
 				return nil
 			})
 		}()

@@ -23,6 +23,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
 	"rotunda/internal/seed"
+	"rotunda/internal/wait"
 	"rotunda/node/feature/webhook"
 )
 
@@ -142,10 +143,7 @@ func (y *countingEndpoint) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	default:
 		y.t.Errorf("room %s: got event %d after %d, want no gap", m.Room, m.Seq, last)
 	}
-	select {
-	case y.received <- struct{}{}:
-	default: // a wakeup is already pending
-	}
+	wait.Notify(y.received)
 }
 
 // waitFor waits until the endpoint has received the given number of events.

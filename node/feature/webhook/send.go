@@ -185,7 +185,7 @@ func (p *sender) add(ctx context.Context, upTo uint64, heads []eventlog.Head) er
 			p.queue.Add(queue.Job{Room: head.Room, After: after, Want: head.Position.Seq})
 			p.mu.Unlock()
 		}
-		p.wakeUp()
+		wait.Notify(p.wake)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -209,8 +209,6 @@ func (p *sender) addKnown(head eventlog.Head) bool {
 	p.queue.Add(queue.Job{Room: head.Room, After: after, Want: head.Position.Seq})
 	return true
 }
-
-func (p *sender) wakeUp() { wait.Notify(p.wake) }
 
 // dispatch starts the deliveries that are due, for several rooms concurrently.
 func (p *sender) dispatch(ctx context.Context) error {
@@ -266,7 +264,7 @@ func (p *sender) deliver(ctx context.Context, job queue.Job) {
 	p.mu.Lock()
 	p.queue.Put(h.cfg.Now(), job, failed)
 	p.mu.Unlock()
-	p.wakeUp()
+	wait.Notify(p.wake)
 }
 
 // wanted reports whether a change passes an endpoint's event filter. Snapshots always pass, because they may replace
@@ -298,7 +296,7 @@ func (p *sender) sendOne(ctx context.Context, job queue.Job, c control.Change) e
 		}
 		if !p.failing.IsZero() {
 			p.dirty = true
-			p.wakeUp() // the success may have ended the backoff of other rooms
+			wait.Notify(p.wake) // the success may have ended the backoff of other rooms
 		}
 		p.failing, p.reason = time.Time{}, ""
 		return nil
@@ -369,7 +367,7 @@ func (p *sender) replay(ctx context.Context, rooms map[rotunda.RoomID]uint64) er
 			p.queue.Replay(room, after, want)
 		}
 		p.mu.Unlock()
-		p.wakeUp()
+		wait.Notify(p.wake)
 	}
 	return nil
 }

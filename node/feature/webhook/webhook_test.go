@@ -26,6 +26,7 @@ import (
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/internal/timing"
+	"rotunda/internal/wait"
 	"rotunda/node/feature/webhook"
 )
 
@@ -177,10 +178,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	}
 	r.mu.Unlock()
 	w.WriteHeader(status)
-	select {
-	case r.received <- struct{}{}:
-	default:
-	}
+	wait.Notify(r.received)
 }
 
 func (r *receiver) target(events ...string) webhook.Target {
