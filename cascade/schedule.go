@@ -93,12 +93,8 @@ func (m *Mesh) broke(w *want, a relay.Action, now time.Time) {
 		m.planAt(w, now)
 		return
 	}
-	at := now
 	w.displaced = true
-	if pause := w.retry.RecordFailure(now, w.key.Origin, a); pause > 0 {
-		at = now.Add(pause*3/4 + rand.N(pause/2)) // jitter, so that the edges of a region do not all retry at once
-	}
-	m.planAt(w, at)
+	m.planAt(w, now.Add(w.retry.RecordFailure(now, w.key.Origin, a, rand.Float64())))
 }
 
 // schedule makes the plans that are due and dials the peers that are wanted; it owns what happens from time to time.

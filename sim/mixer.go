@@ -199,7 +199,7 @@ func (s *served) claim(epoch rotunda.Epoch, try int) {
 			s.taken = 0
 			s.reconcile()
 		default:
-			n.later(failover.ClaimWait(try), func() {
+			n.later(failover.ClaimWait(try, w.dice.unit()), func() {
 				if s.taken == epoch {
 					s.claim(epoch, try+1)
 				}
@@ -218,7 +218,7 @@ func (s *served) vouch() {
 		return
 	}
 	s.vouches = true
-	n.later(failover.ReportWait(1, 0), func() {
+	n.later(failover.ReportAfter, func() {
 		s.vouches = false
 		if unknown() {
 			w.tell("%s vouches for epoch %d of %s", n.id, s.epoch, s.log.id)

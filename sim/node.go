@@ -385,11 +385,7 @@ func (n *node) plan(x *want) {
 
 // broke notes that a way failed and has another planned: at once the first time.
 func (n *node) broke(x *want, a relay.Action) {
-	pause := x.retry.RecordFailure(time.Time{}.Add(n.w.now), x.key.Origin, a)
-	if pause > 0 {
-		pause = pause*3/4 + n.w.dice.time(0, pause/2)
-	}
-	n.planIn(x, pause)
+	n.planIn(x, x.retry.RecordFailure(time.Time{}.Add(n.w.now), x.key.Origin, a, n.w.dice.unit()))
 }
 
 // frame takes a frame from a link.

@@ -10,6 +10,8 @@ package congestion
 import (
 	"math"
 	"time"
+
+	"rotunda/internal/backoff"
 )
 
 const (
@@ -192,7 +194,7 @@ func (c *Controller) overshot(now time.Time, m measurement) bool {
 	return m.rtt > c.usualRTT(now)+queueMin/2 && m.slope > 0 || c.steadyLoss(2) > 1.5*c.baseLoss+.004 && c.meanLoss(steady) > random
 }
 
-func (c *Controller) holdLonger() { c.hold = min(max(2*c.hold, holdMin), holdMax) }
+func (c *Controller) holdLonger() { c.hold = backoff.Policy{Min: holdMin, Max: holdMax}.After(c.hold) }
 
 // reduce sets the limit below the delivered rate, so that the queue drains.
 func (c *Controller) reduce(now time.Time, m measurement, strict bool, fallback float64) {

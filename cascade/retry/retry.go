@@ -1,5 +1,5 @@
 // Package retry decides when the cascade plans a broken path again, and which relays it avoids meanwhile. The mesh and the
-// simulator share these rules. The package is pure: callers pass the time and add the jitter.
+// simulator share these rules. The package is pure: callers pass the time and the random numbers.
 package retry
 
 import (
@@ -8,10 +8,11 @@ import (
 	"rotunda"
 	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
+	"rotunda/internal/backoff"
 )
 
 const (
-	// PauseMin is the pause before the second attempt. The first attempt is immediate, and later pauses double.
+	// PauseMin is the longest pause before the second attempt. The first attempt is immediate, and later pauses double.
 	PauseMin = 50 * time.Millisecond
 	// PauseMax is the longest pause between attempts.
 	PauseMax = 2 * time.Second
@@ -36,8 +37,8 @@ type Path struct {
 	avoid    map[rotunda.NodeID]time.Time // until when each relay is avoided
 }
 
-// RecordFailure records that a path to origin failed, and returns the pause before the next attempt, without jitter.
-func (p *Path) RecordFailure(now time.Time, origin rotunda.NodeID, a relay.Action) time.Duration {
+// RecordFailure records that a path to origin failed, and returns the pause before the next attempt. random is uniform in [0, 1).
+func (p *Path) RecordFailure(now time.Time, origin rotunda.NodeID, a relay.Action, random float64) time.Duration {
 	if p.Stable(now) {
 		p.failures = 0
 		clear(p.through)
@@ -55,10 +56,8 @@ func (p *Path) RecordFailure(now time.Time, origin rotunda.NodeID, a relay.Actio
 	case a.Node != a.Via || a.Reason != wire.Unreachable: // an unreachable next hop is not avoided here, because Hold handles that case
 		p.avoid[a.Node] = now.Add(avoidFor)
 	}
-	if p.failures++; p.failures == 1 {
-		return 0
-	}
-	return min(PauseMin<<min(p.failures-2, 10), PauseMax)
+	p.failures++
+	return backoff.Policy{Min: PauseMin, Max: PauseMax}.Delay(p.failures-1, random)
 }
 
 // Stable reports whether the path has worked long enough to reset the backoff.
@@ -81,7 +80,7 @@ func Hold(f Failure) time.Duration {
 	case f.Previous == 0, f.Uptime > HoldMax, f.Expired > HoldMax:
 		return holdMin
 	case f.Expired > 0:
-		return min(2*f.Previous, HoldMax)
+		return backoff.Policy{Min: holdMin, Max: HoldMax}.After(f.Previous)
 	}
 	return f.Previous
 }

@@ -12,11 +12,14 @@ func TestBackoffDoublesAndResets(t *testing.T) {
 	var p Path
 	now, failure := time.Unix(1000, 0), relay.Action{Node: "origin", Via: "origin"}
 	for i, ms := range []time.Duration{0, 50, 100, 200, 400, 800, 1600, 2000, 2000} {
-		if got := p.RecordFailure(now, "origin", failure); got != ms*time.Millisecond {
+		if got := p.RecordFailure(now, "origin", failure, 0); got != ms*time.Millisecond {
 			t.Errorf("pause after failure %d = %v, want %d ms", i+1, got, ms)
 		}
 	}
-	if got := p.RecordFailure(now.Add(6*time.Second), "origin", failure); got != 0 {
+	if got := p.RecordFailure(now, "origin", failure, .75); got != 1500*time.Millisecond {
+		t.Errorf("pause with jitter = %v, want 1.5s", got)
+	}
+	if got := p.RecordFailure(now.Add(6*time.Second), "origin", failure, 0); got != 0 {
 		t.Errorf("pause after a stable period = %v, want 0", got)
 	}
 }
@@ -24,10 +27,10 @@ func TestBackoffDoublesAndResets(t *testing.T) {
 func TestRelayGetsASecondChance(t *testing.T) {
 	var p Path
 	now, failure := time.Unix(1000, 0), relay.Action{Node: "origin", Via: "relay", Reason: wire.Unreachable}
-	if p.RecordFailure(now, "origin", failure); p.Avoids(now, "relay") || !p.Detour {
+	if p.RecordFailure(now, "origin", failure, 0); p.Avoids(now, "relay") || !p.Detour {
 		t.Errorf("after one failure: %+v, want a detour and no avoided relay", p)
 	}
-	if p.RecordFailure(now, "origin", failure); !p.Avoids(now, "relay") || p.Avoids(now.Add(10*time.Second), "relay") {
+	if p.RecordFailure(now, "origin", failure, 0); !p.Avoids(now, "relay") || p.Avoids(now.Add(10*time.Second), "relay") {
 		t.Errorf("after two failures: %+v, want the relay avoided for 10 s", p)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"rotunda/client/whip"
+	"rotunda/internal/backoff"
 )
 
 // Limits of a join. Checks are repeated faster than RFC 8445 §14.3 says: a listener tries one pair at a time.
@@ -265,17 +266,15 @@ func (c *crowd) connect(ctx context.Context, i int, j *joining) error {
 			}
 			j.wire.to = to
 		}
-		wait := checkFirst
-		for range checksMax {
+		for n := range checksMax {
 			_ = c.sockets.write(fd, check) // if it is refused, the answer does not come either
 			select {
 			case <-j.paths:
 				return nil
 			case <-ctx.Done():
 				return &joinError{checking, ctx.Err()}
-			case <-time.After(wait):
+			case <-time.After(backoff.Policy{Min: checkFirst, Max: time.Second}.Step(n + 1)):
 			}
-			wait *= 2
 		}
 	}
 	return &joinError{checking, fmt.Errorf("no answer from %v", l.session.remote.candidates)}

@@ -14,6 +14,8 @@ package liveness
 import (
 	"slices"
 	"time"
+
+	"rotunda/internal/backoff"
 )
 
 const (
@@ -67,7 +69,7 @@ func (w *Watch) Check(now time.Time, received bool) Verdict {
 			return ""
 		}
 		w.silent, w.alarmed = false, now
-		w.timeout = min(2*w.timeout, TimeoutMax)
+		w.timeout = backoff.Policy{Min: TimeoutMin, Max: TimeoutMax}.After(w.timeout)
 		return Back
 	}
 	w.quiet += min(elapsed, checkGapMax)
@@ -142,10 +144,10 @@ const (
 // Backoff returns how long to wait before retry n, counting from 1. It uses capped exponential backoff with jitter, so
 // that ten thousand listeners of a failed node do not reconnect together. random is uniform in [0, 1).
 func Backoff(n int, random float64) time.Duration {
-	return withJitter(min(waitFirst<<min(max(0, n-1), 10), waitMax), random)
+	return withJitter(backoff.Policy{Min: waitFirst, Max: waitMax}.Step(max(n, 1)), random)
 }
 
-// withJitter returns a duration between whole/2 and whole.
+// withJitter returns a duration between whole/2 and whole, as the web client does.
 func withJitter(whole time.Duration, random float64) time.Duration {
 	return (whole/2 + time.Duration(random*float64(whole)/2)).Round(time.Millisecond)
 }

@@ -26,3 +26,8 @@ func (p Policy) Delay(n int, random float64) time.Duration {
 	d := p.Step(n)
 	return d - time.Duration(jitter*random*float64(d))
 }
+
+// After returns the step that follows previous, or Min if previous is 0. It has no jitter, and is for hold-downs and timeouts.
+func (p Policy) After(previous time.Duration) time.Duration {
+	return min(max(2*previous, p.Min), p.Max)
+}

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -68,14 +67,14 @@ func (e *statusError) expired() bool {
 func (b *Bucket) do(ctx context.Context, method, path string, query url.Values, body []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	retry := wait.Backoff{Min: b.cfg.RetryDelay, Max: requestTimeout}
 	for attempt := 1; ; attempt++ {
 		response, err := b.send(ctx, method, path, query, body)
 		fault, failed := errors.AsType[*dependency.Fault](keys.Fault(err))
 		if !failed {
 			return response, nil
 		}
-		delay := b.cfg.RetryDelay << (attempt - 1)
-		if attempt == attemptsMax || !temporary(fault) || fault.Wait > retryAfterMax || !wait.Sleep(ctx, fault.Wait+delay-rand.N(delay/2+1)) {
+		if attempt == attemptsMax || !temporary(fault) || fault.Wait > retryAfterMax || !wait.Sleep(ctx, fault.Wait+retry.Next()) {
 			return nil, fault
 		}
 	}

@@ -101,7 +101,7 @@ func (c *Client) Join(ctx context.Context) error {
 		}
 		delay := backoff.Next()
 		c.Logger.Warn("cannot join the mesh yet", "error", err, "retry_in", delay)
-		if !wait.Sleep(ctx, jitter(delay)) {
+		if !wait.Sleep(ctx, delay) {
 			return ctx.Err()
 		}
 	}

@@ -73,7 +73,7 @@ func (r *Renewer) RenewExpired(ctx context.Context) error {
 				n.NotAfter().UTC().Format(time.DateOnly), err)
 		}
 		r.Logger.Warn("the certificate has expired, and cannot be renewed yet", "error", err)
-		if !wait.Sleep(ctx, jitter(backoff.Next())) {
+		if !backoff.Sleep(ctx) {
 			return ctx.Err()
 		}
 	}

@@ -192,13 +192,13 @@ func (r *server) reportEpoch() {
 			defer r.mu.Unlock()
 			r.reportingEpoch = false
 		}()
-		for try, random := 1, rand.Float64(); ; try++ {
+		for try := 1; ; try++ {
 			select {
 			case <-ctx.Done():
 				return
 			case <-r.life.Done():
 				return
-			case <-time.After(failover.ReportWait(try, random)):
+			case <-time.After(failover.ReportWait(try, rand.Float64())):
 			}
 			r.mu.Lock()
 			unknown := r.epochUnassigned()
@@ -302,7 +302,7 @@ func (r *server) claim(epoch rotunda.Epoch) {
 			select {
 			case <-ctx.Done():
 				return
-			case <-time.After(failover.ClaimWait(try)):
+			case <-time.After(failover.ClaimWait(try, rand.Float64())):
 			}
 		}
 		r.mu.Lock()

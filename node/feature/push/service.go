@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/url"
@@ -182,6 +181,7 @@ func (b *broadcast) deliver(ctx context.Context, s *service, to recipient) error
 		}
 	}()
 	var retryAt time.Time
+	backoff := wait.Backoff{Min: firstBackoff, Max: sendWindow}
 	for try := range triesMax {
 		if !hasSlot {
 			if wanted, err := b.wait(ctx, s, to, retryAt); !wanted {
@@ -199,8 +199,8 @@ func (b *broadcast) deliver(ctx context.Context, s *service, to recipient) error
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		r, now, backoff := classify(answer.status, err), b.cfg.Now(), firstBackoff<<try
-		retryAt = now.Add(max(min(answer.retryAfter, sendWindow), backoff/2+rand.N(backoff/2)))
+		r, now := classify(answer.status, err), b.cfg.Now()
+		retryAt = now.Add(max(min(answer.retryAfter, sendWindow), backoff.Next()))
 		b.cfg.Dependencies.Record(dependency.Push, string(s.name), fault(answer, err))
 		b.cfg.Metrics.Push.Tries.With(string(r)).Inc()
 		v := s.observe(now, outcome{endpoint: to.Endpoint, result: r, first: try == 0, retryAt: retryAt})

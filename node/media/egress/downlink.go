@@ -3,6 +3,8 @@ package egress
 import (
 	"math"
 	"time"
+
+	"rotunda/internal/backoff"
 )
 
 // A sample covers at least samplePackets packets or sampleInterval. Clients that send a report with each NACK would
@@ -151,7 +153,7 @@ func (d *Downlink) Update(now time.Time, s Sample) LinkState {
 	}
 	queue := d.inflated >= confirmations || d.inflated > 0 && (d.trial > 0 || s.exceeds(lossyFrom))
 	if queue || d.streak >= confirmations || d.trial > 0 && s.exceeds(lossyFrom) {
-		d.hold = min(max(probeAfterMin, 2*d.hold), probeAfterMax)
+		d.hold = backoff.Policy{Min: probeAfterMin, Max: probeAfterMax}.After(d.hold)
 		d.state, d.streak, d.before, d.until = Congested, 0, s.Loss(), now.Add(d.hold)
 		if queue {
 			d.before = 1

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"rotunda/internal/backoff"
 )
 
 const (
@@ -155,7 +157,7 @@ func (c *Controller) respond(now time.Time, loss sharedLoss) bool {
 		return false
 	}
 	if c.episode == nil {
-		c.episode, c.hold = &episode{began: now, estimate: c.estimate}, min(max(2*c.hold, holdMin), holdMax)
+		c.episode, c.hold = &episode{began: now, estimate: c.estimate}, backoff.Policy{Min: holdMin, Max: holdMax}.After(c.hold)
 	}
 	e := c.episode
 	e.worst, e.lostAt = max(e.worst, loss.share), now

@@ -20,7 +20,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,6 +33,7 @@ import (
 	"rotunda/internal/dependency"
 	"rotunda/internal/network"
 	"rotunda/internal/textfile"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -43,7 +43,7 @@ const (
 	// lifetime below 90 days is renewed when a third of its lifetime is left.
 	renewBefore = 30 * 24 * time.Hour
 	// retryMin and retryMax bound the backoff after a failed order. CAs allow five failures per name and hour.
-	retryMin = time.Minute
+	retryMin = 90 * time.Second // at least a minute with jitter
 	retryMax = time.Hour
 	// pollMin and pollMax bound the interval at which a node that needs a certificate checks again.
 	pollMin = time.Second
@@ -98,11 +98,11 @@ type hostState struct {
 	infoFault  atomic.Pointer[dependency.Fault] // of the last request for renewal information
 
 	// The remaining fields are owned by maintain.
-	backoff      time.Duration // the wait after the last failed order
-	retryAt      time.Time     // no order is placed before this time
-	infoBackoff  time.Duration // the wait after the last failed request for renewal information
-	infoAt       time.Time     // no renewal information is requested before this time
-	partialSince time.Time     // since when some peers have not answered; zero if all did
+	backoff      wait.Backoff // for failed orders
+	retryAt      time.Time    // no order is placed before this time
+	infoBackoff  wait.Backoff // for failed requests for renewal information
+	infoAt       time.Time    // no renewal information is requested before this time
+	partialSince time.Time    // since when some peers have not answered; zero if all did
 }
 
 // New returns a Manager. It reads cfg.Roots and the cached certificates, but does not contact the CA.
@@ -124,7 +124,8 @@ func New(cfg Config) (*Manager, error) {
 	}
 	m := &Manager{cfg: cfg, account: a, order: a.order, roots: roots}
 	for _, host := range slices.Compact(slices.Sorted(slices.Values(cfg.Hosts))) {
-		h := &hostState{host: host, file: filepath.Join(folder, host), shared: slices.Contains(cfg.Shared, host)}
+		retry := wait.Backoff{Min: retryMin, Max: retryMax}
+		h := &hostState{host: host, file: filepath.Join(folder, host), shared: slices.Contains(cfg.Shared, host), backoff: retry, infoBackoff: retry}
 		if err := h.load(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			cfg.Logger.Warn("ignoring a cached web certificate", "file", h.file, "error", err)
 		}
@@ -237,23 +238,22 @@ func (m *Manager) Run(ctx context.Context) error {
 
 // maintain obtains and renews the certificate of one host until ctx ends.
 func (m *Manager) maintain(ctx context.Context, h *hostState) {
-	for poll := pollMin; ; {
-		wait := checkEvery
+	poll := wait.Backoff{Min: pollMin, Max: pollMax}
+	for {
+		pause := checkEvery
 		m.refreshSuggestion(ctx, h)
 		if h.due(time.Now()) {
 			if !h.shared || m.elect(ctx, h) {
 				m.renew(ctx, h)
 			}
 			h.ordering.Store(false)
-			wait, poll = poll+rand.N(poll/2), min(poll+poll/2, pollMax) // the jitter separates nodes that both yielded
+			pause = poll.Next() // the jitter separates nodes that both yielded
 		} else {
-			poll = pollMin
+			poll.Reset()
 		}
 		m.reportStatus()
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return
-		case <-time.After(wait):
 		}
 	}
 }
@@ -292,8 +292,7 @@ func (m *Manager) renew(ctx context.Context, h *hostState) {
 // follows a correction.
 func (m *Manager) postpone(h *hostState, f *dependency.Fault) {
 	imposed := f.Wait > 0 || f.Cause == dependency.RateLimited
-	h.backoff = min(max(2*h.backoff, retryMin), retryMax)
-	if f.Wait = max(f.Wait, h.backoff); imposed {
+	if f.Wait = max(f.Wait, h.backoff.Next()); imposed {
 		f.Err = fmt.Errorf("no new order before %s: %w", time.Now().Add(f.Wait).UTC().Format(time.RFC3339), f.Err)
 		if err := saveWait(h.file, f); err != nil {
 			m.cfg.Logger.Warn("cannot store the wait that the CA has asked for", "host", h.host, "error", err)
@@ -311,7 +310,8 @@ func (m *Manager) install(h *hostState, c *tls.Certificate, bundle []byte, from 
 		m.cfg.Logger.Warn("cannot cache the web certificate", "host", h.host, "error", err)
 	}
 	h.cached.Store(err == nil)
-	h.backoff, h.retryAt, h.partialSince = 0, time.Time{}, time.Time{}
+	h.backoff.Reset()
+	h.retryAt, h.partialSince = time.Time{}, time.Time{}
 	h.certificate.Store(c)
 	h.reason.Store(nil)
 	h.unable.Store(false)

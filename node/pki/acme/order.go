@@ -10,6 +10,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	mathrand "math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 
 	"golang.org/x/crypto/acme"
 
+	"rotunda/internal/backoff"
 	"rotunda/internal/dependency"
 	"rotunda/internal/network"
 	"rotunda/internal/textfile"
@@ -152,7 +154,7 @@ func requestBackoff(attempt int, _ *http.Request, response *http.Response) time.
 	if attempt > requestRetries || response.StatusCode == http.StatusTooManyRequests || asked > requestTimeout {
 		return -1
 	}
-	return max(asked, time.Duration(attempt)*time.Second)
+	return max(asked, backoff.Policy{Min: time.Second, Max: requestTimeout}.Delay(attempt, mathrand.Float64()))
 }
 
 // order is an orderFunc (RFC 8555 §7.4).

@@ -241,7 +241,7 @@ func TestRejectedName(t *testing.T) {
 		first := c.ids[0]
 		c.failure[first] = fmt.Errorf("%w: no such host", errRejected)
 		c.start(c.ids...)
-		time.Sleep(10 * time.Minute)
+		time.Sleep(14 * time.Minute) // the fourth order comes after 7 to 12 minutes, and the fifth after 15 to 24
 		for _, id := range c.ids {
 			if missing := c.node(id).Missing(); len(missing) != 1 || !strings.Contains(missing[0], "no such host") {
 				t.Errorf("%s reports %q", id, missing)

@@ -78,11 +78,10 @@ func (m *Manager) refreshSuggestion(ctx context.Context, h *hostState) {
 	}
 	var f *dependency.Fault
 	if err == nil {
-		h.infoBackoff = 0
+		h.infoBackoff.Reset()
 	} else {
 		f = faultOf(explain(err))
-		h.infoBackoff = min(max(2*h.infoBackoff, retryMin), retryMax)
-		f.Wait = min(max(f.Wait, h.infoBackoff), infoMax)
+		f.Wait = min(max(f.Wait, h.infoBackoff.Next()), infoMax)
 		next = f.Wait
 	}
 	if !at.IsZero() {

@@ -115,12 +115,15 @@ func TestStalledHome(t *testing.T) {
 
 func TestRetryDelays(t *testing.T) {
 	for n, want := range map[int]time.Duration{1: 100 * time.Millisecond, 2: 200 * time.Millisecond, 99: 2 * time.Second} {
-		if got := ClaimWait(n); got != want {
+		if got := ClaimWait(n, 0); got != want {
 			t.Errorf("ClaimWait(%d) = %v, want %v", n, got, want)
 		}
 	}
-	if first, later := ReportWait(1, .5), ReportWait(99, .5); first != 1500*time.Millisecond || later != reportWaitMax {
-		t.Errorf("ReportWait = %v at first and %v later, want 1.5s and %v", first, later, reportWaitMax)
+	if least, most := ReportWait(1, 1), ReportWait(1, 0); least != ReportAfter || most != 1500*time.Millisecond {
+		t.Errorf("the first ReportWait is %v to %v, want %v to 1.5s", least, most, ReportAfter)
+	}
+	if claim, report := ClaimWait(99, .75), ReportWait(99, .75); claim != 1500*time.Millisecond || report != 6*time.Second {
+		t.Errorf("at the limit, with jitter: ClaimWait = %v and ReportWait = %v, want 1.5s and 6s", claim, report)
 	}
 }
 

@@ -1,6 +1,10 @@
 package failover
 
-import "time"
+import (
+	"time"
+
+	"rotunda/internal/backoff"
+)
 
 const (
 	// speechMax is how long a standby waits for the home's next frame during speech before it takes over. During
@@ -100,7 +104,7 @@ func (t *HandoverBackoff) MinTenure(now time.Time) time.Duration {
 	if t.lastHandover.IsZero() || now.Sub(t.lastHandover) > tenureMax {
 		return tenureMin
 	}
-	return min(2*t.minTenure, tenureMax)
+	return backoff.Policy{Min: tenureMin, Max: tenureMax}.After(t.minTenure)
 }
 
 // Record records a handover.

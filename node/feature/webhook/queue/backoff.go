@@ -24,7 +24,7 @@ func (l *lane) down() bool { return l.failures >= downAfter }
 
 func (l *lane) fail(now time.Time, random float64) {
 	if l.failures++; l.down() {
-		l.next = latest(l.next, now.Add(backoff(l.failures, endpointBackoffMax, random)))
+		l.next = latest(l.next, now.Add(retryDelay(l.failures, endpointBackoffMax, random)))
 	}
 }
 
@@ -78,7 +78,7 @@ func (q *Queue) RecordResponse(now time.Time, random float64, j Job, a Response)
 	if v == Throttled || v == Failed && q.retries.down() { // the room must be due soon after the endpoint recovers
 		limit = endpointBackoffMax
 	}
-	wait := backoff(l.failures, limit, random)
+	wait := retryDelay(l.failures, limit, random)
 	if v == Throttled && a.RetryAfter == 0 {
 		wait = max(wait, throttleBackoff)
 	}

@@ -9,6 +9,8 @@ package queue
 
 import (
 	"time"
+
+	"rotunda/internal/backoff"
 )
 
 // Limits of the retry backoff.
@@ -71,12 +73,7 @@ func (a Response) Verdict() Verdict {
 	return Failed
 }
 
-// backoff returns the delay after the given number of consecutive failures. The delay doubles with each failure, up to
-// limit. The argument random (0 to 1) shortens it by up to half, as jitter.
-func backoff(failures int, limit time.Duration, random float64) time.Duration {
-	d := limit
-	if n := failures - 1; n < 20 {
-		d = min(limit, backoffMin<<max(n, 0))
-	}
-	return d - time.Duration(random*float64(d)/2)
+// retryDelay returns the delay after the given number of consecutive failures. random is uniform in [0, 1).
+func retryDelay(failures int, limit time.Duration, random float64) time.Duration {
+	return backoff.Policy{Min: backoffMin, Max: limit}.Delay(max(failures, 1), random)
 }

@@ -142,7 +142,7 @@ func (q *Queue) Put(now time.Time, j Job, failed bool) {
 	l.busy = false
 	if failed {
 		l.failures++
-		l.next = latest(l.next, now.Add(backoff(l.failures, endpointBackoffMax, 0)))
+		l.next = latest(l.next, now.Add(retryDelay(l.failures, endpointBackoffMax, 0)))
 	}
 	if l.delivered >= l.want {
 		delete(q.rooms, j.Room)
