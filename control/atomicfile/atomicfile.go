@@ -1,4 +1,4 @@
-// Package atomicfile keeps small files so that a crash, of the process or of the machine, leaves each of them as it was or as it
+// Package atomicfile writes files so that a crash, of the process or of the machine, leaves each of them as it was or as it
 // was to be, and never half of it.
 //
 // The invariant: what Replace and Box.Put have returned for without an error is found after a crash; what they have failed
@@ -57,31 +57,39 @@ func (d *Disk) Replace(path string, b []byte) error {
 }
 
 func (d *Disk) replace(path string, b []byte) error {
-	half := path + halfSuffix
-	if err := d.write(half, b); err != nil {
-		return errors.Join(err, ignore(os.Remove(half), fs.ErrNotExist))
+	return d.ReplaceFunc(path+halfSuffix, func(f *os.File) (string, error) {
+		return path, d.step(Step{Name: Write, Path: f.Name(), Data: b}, func() error { _, err := f.Write(b); return err })
+	})
+}
+
+// ReplaceFunc is like Replace, but calls write to fill the private file temp, and then renames it to the path that write returns.
+// Both must be in the same directory, which must exist. A crash may leave temp behind.
+func (d *Disk) ReplaceFunc(temp string, write func(*os.File) (path string, err error)) error {
+	path, err := d.write(temp, write)
+	if err == nil {
+		err = d.step(Step{Name: Rename, Path: path}, func() error { return os.Rename(temp, path) })
 	}
-	if err := d.step(Step{Name: Rename, Path: path}, func() error { return os.Rename(half, path) }); err != nil {
-		return errors.Join(err, ignore(os.Remove(half), fs.ErrNotExist))
+	if err != nil {
+		return errors.Join(err, ignore(os.Remove(temp), fs.ErrNotExist))
 	}
 	return d.SyncDir(filepath.Dir(path))
 }
 
-// write writes and syncs a file that nobody reads yet.
-func (d *Disk) write(path string, b []byte) error {
+// write creates, fills and syncs a temporary file.
+func (d *Disk) write(temp string, fill func(*os.File) (string, error)) (path string, err error) {
 	var f *os.File
-	err := d.step(Step{Name: Open, Path: path}, func() (err error) {
-		f, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	err = d.step(Step{Name: Open, Path: temp}, func() (err error) {
+		_ = os.Remove(temp) // a leftover may have other permissions; OpenFile reports one that remains
+		f, err = os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		return err
 	})
 	if err != nil {
-		return err
+		return "", err
 	}
-	err = d.step(Step{Name: Write, Path: path, Data: b}, func() error { _, err := f.Write(b); return err })
-	if err == nil {
+	if path, err = fill(f); err == nil {
 		err = d.Sync(f)
 	}
-	return errors.Join(err, f.Close())
+	return path, errors.Join(err, f.Close())
 }
 
 // Sync makes the content of a file durable.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/atomicfile"
 	"rotunda/node/bucket"
 )
 
@@ -37,7 +38,7 @@ type directory struct {
 const partialSuffix = ".partial"
 
 func (d directory) put(_ context.Context, name string, write func(io.Writer) (bool, error)) error {
-	if err := os.MkdirAll(d.path, 0o700); err != nil {
+	if err := new(atomicfile.Disk).MakeDir(d.path); err != nil {
 		return err
 	}
 	path := filepath.Join(d.path, name)
@@ -63,24 +64,18 @@ func (w guardedWriter) Write(b []byte) (int, error) {
 	return w.out.Write(b)
 }
 
-// WriteFile creates a private file with all that write writes. After an error or a crash, there is no file of that name.
+// WriteFile creates a private file with all that write writes. An error or a crash never leaves a partial file of that name.
 func WriteFile(path string, write func(io.Writer) error) error {
 	return writeAndRename(path+partialSuffix, func(out io.Writer) (string, error) { return path, write(out) })
 }
 
 // writeAndRename writes a temporary file, and renames it to the path that write returns.
 func writeAndRename(temporary string, write func(io.Writer) (path string, err error)) error {
-	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	defer os.Remove(temporary)
-	out := bufio.NewWriter(f)
-	path, err := write(out)
-	if err := cmp.Or(err, out.Flush(), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(temporary, path)
+	return new(atomicfile.Disk).ReplaceFunc(temporary, func(f *os.File) (string, error) {
+		out := bufio.NewWriter(f)
+		path, err := write(out)
+		return path, cmp.Or(err, out.Flush())
+	})
 }
 
 func (d directory) entries() ([]fs.DirEntry, error) {

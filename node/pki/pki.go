@@ -17,9 +17,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 
+	"rotunda/control/atomicfile"
 	"rotunda/internal/textfile"
 )
 
@@ -91,13 +91,18 @@ func createOne(f file, done *[]string) error {
 		return err
 	}
 	*done = append(*done, f.path)
+	return errors.Join(f.writeTo(w), w.Sync(), w.Close())
+}
+
+// writeTo writes the content to w. In a shared folder, it also lets the group read w.
+func (f file) writeTo(w *os.File) error {
 	if shared(filepath.Dir(f.path)) { // regardless of the umask
-		err = w.Chmod(f.mode | groupMode)
+		if err := w.Chmod(f.mode | groupMode); err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		_, err = w.Write(f.data)
-	}
-	return errors.Join(err, w.Sync(), w.Close())
+	_, err := w.Write(f.data)
+	return err
 }
 
 // shared reports whether what is made in a folder belongs to the folder's group (setgid), which is then to read it: the node's, in /etc/rotunda of a
@@ -109,9 +114,6 @@ func shared(folder string) bool {
 
 // syncFolders makes the new names last too: a file's own Sync does not promise its entry in the folder.
 func syncFolders(files []file) error {
-	if runtime.GOOS == "windows" { // which syncs no folders
-		return nil
-	}
 	seen := map[string]bool{}
 	for _, f := range files {
 		folder := filepath.Dir(f.path)
@@ -119,11 +121,7 @@ func syncFolders(files []file) error {
 			continue
 		}
 		seen[folder] = true
-		d, err := os.Open(folder)
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(d.Sync(), d.Close()); err != nil {
+		if err := new(atomicfile.Disk).SyncDir(folder); err != nil {
 			return err
 		}
 	}

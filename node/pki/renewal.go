@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"rotunda/control/atomicfile"
 )
 
 // RequestFor returns a PEM certificate request for the private key in a file. It generates the key if the file does not exist.
@@ -47,12 +49,11 @@ func Replace(folder string, files map[string][]byte) (changed bool, err error) {
 		if old, err := os.ReadFile(path); err == nil && bytes.Equal(old, data) {
 			continue
 		}
-		next := path + ".next"
-		_ = os.Remove(next) // left by a crash; create reports a file that remains
-		if err := create(file{next, data, privateMode}); err != nil {
+		if err := makeDir(filepath.Dir(path)); err != nil {
 			return changed, err
 		}
-		if err := os.Rename(next, path); err != nil {
+		write := func(w *os.File) (string, error) { return path, file{path, data, privateMode}.writeTo(w) }
+		if err := new(atomicfile.Disk).ReplaceFunc(path+".next", write); err != nil {
 			return changed, err
 		}
 		changed = true

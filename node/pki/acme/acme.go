@@ -30,6 +30,7 @@ import (
 
 	"golang.org/x/crypto/acme"
 
+	"rotunda/control/atomicfile"
 	"rotunda/internal/dependency"
 	"rotunda/internal/network"
 	"rotunda/internal/textfile"
@@ -305,7 +306,7 @@ func (m *Manager) postpone(h *hostState, f *dependency.Fault) {
 
 // install serves and caches a new certificate. from is "ca" or the ID of the node that sent it.
 func (m *Manager) install(h *hostState, c *tls.Certificate, bundle []byte, from string) {
-	err := writeSecret(h.file, bundle)
+	err := new(atomicfile.Disk).Replace(h.file, bundle)
 	if err != nil {
 		m.cfg.Logger.Warn("cannot cache the web certificate", "host", h.host, "error", err)
 	}

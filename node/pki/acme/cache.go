@@ -16,6 +16,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"rotunda/control/atomicfile"
 )
 
 // accountFile is the name of the account key in the cache directory. Each certificate is in a file that is named after its
@@ -84,21 +86,7 @@ func loadAccountKey(folder string) (*ecdsa.PrivateKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	return key, writeSecret(filepath.Join(folder, accountFile), text)
-}
-
-// writeSecret atomically replaces a file that only its owner can read.
-func writeSecret(name string, data []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(name), ".new-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name())
-	_, err = f.Write(data)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), name)
+	return key, new(atomicfile.Disk).Replace(filepath.Join(folder, accountFile), text)
 }
 
 // cachePath returns the cache directory under base for a CA's directory URL. Each CA has its own directory, so that a

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/crypto/acme"
 
+	"rotunda/control/atomicfile"
 	"rotunda/internal/dependency"
 )
 
@@ -104,7 +105,7 @@ func saveWait(file string, f *dependency.Fault) error {
 	if err != nil {
 		return err
 	}
-	return writeSecret(file+waitSuffix, data)
+	return new(atomicfile.Disk).Replace(file+waitSuffix, data)
 }
 
 // loadWait returns the stored fault of the certificate in file with its remaining wait, or nil if there is no wait.
