@@ -30,15 +30,6 @@ const (
 	unannouncedMax = 4096
 )
 
-// urgentEvents change who is heard, admitted or recorded.
-var urgentEvents = []room.EventType{
-	room.EventEnded, room.EventErased, room.EventLocked, room.EventUnlocked, room.EventAdmission, room.EventLinkClosed,
-	room.EventRole, room.EventClaimed, room.EventSucceeded, room.EventTurnEnded, room.EventInterpreterRemoved, room.EventBackstageClosed,
-	room.EventMuted, room.EventMutedAll, room.EventUnmuted, room.EventRemoved, room.EventPublished,
-	room.EventRaidStarted, room.EventRaidEnded, room.EventUnsilenced, room.EventUnexempted,
-	room.EventRecordingStopped, room.EventRecordRefused, room.EventRecordDropped, room.EventRecordEdited,
-}
-
 // Announcement carries committed entries to the other core nodes. A node whose access to the log has stalled applies them
 // like entries from the log, because the entries extend the node's hash chain.
 type Announcement struct {
@@ -79,7 +70,7 @@ func (c *Control) Announce(tail eventlog.Tail) {
 
 // announceUrgent announces a room if any of its new events is urgent.
 func (c *Control) announceUrgent(f *follower, events []room.Event) {
-	if slices.ContainsFunc(events, func(e room.Event) bool { return slices.Contains(urgentEvents, e.Type) }) {
+	if slices.ContainsFunc(events, func(e room.Event) bool { return e.Type.Urgent() }) {
 		c.Announce(f.currentTail())
 	}
 }

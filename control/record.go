@@ -13,25 +13,12 @@ import (
 // recordMax is how many events of the record one call returns, and a few more.
 const recordMax = 200
 
-// keeps is recorded for the log of a room. What cannot be read is kept.
+// keeps returns a filter for the entries that survive compaction: the moderation record, and entries that cannot be read.
 func (c *Control) keeps(id rotunda.RoomID) func(eventlog.Entry) bool {
 	return func(entry eventlog.Entry) bool {
 		e, _, err := c.decode(id, entry)
-		return err != nil || recorded(e)
+		return err != nil || e.Recorded()
 	}
-}
-
-// recorded reports whether an event belongs to the moderation record: one user's actions on another, changes of host,
-// the room's start and end, and changes to its rules and stage policy. These events survive compaction.
-func recorded(e room.Event) bool {
-	switch e.Type {
-	case room.EventCreated, room.EventStarted, room.EventEnded, room.EventEdited, room.EventLocked, room.EventUnlocked,
-		room.EventRaidStarted, room.EventRaidEnded,
-		room.EventSucceeded, room.EventReported, room.EventRefreshed, room.EventRotationStarted, room.EventRotationStopped,
-		room.EventLinkOpened, room.EventLinkClosed, room.EventRecording, room.EventRecordingStopped, room.EventRecordDropped, room.EventRecordEdited, room.EventDeniedAll, room.EventErased:
-		return true
-	}
-	return e.Ban || e.Hold || len(e.Users) > 0 || e.User != "" && e.By != "" && e.User != e.By
 }
 
 // Record returns events of a room's moderation record after a sequence number, in their order: some, and none after the
@@ -58,7 +45,7 @@ func (c *Control) Record(ctx context.Context, id rotunda.RoomID, after uint64) (
 func (c *Control) record(ctx context.Context, id rotunda.RoomID, after uint64) (out []room.Event, err error) {
 	take := func(entry eventlog.Entry) error {
 		e, _, err := c.decode(id, entry)
-		if err == nil && e.Seq > after && recorded(e) {
+		if err == nil && e.Seq > after && e.Recorded() {
 			out = append(out, e)
 		}
 		return err

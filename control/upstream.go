@@ -26,25 +26,19 @@ type UpstreamCommand struct {
 }
 
 // upstreamCommands has a decoder for each command that an edge may send.
-var upstreamCommands = map[string]func([]byte) (room.Command, error){}
+var upstreamCommands = room.RestrictionDecoders()
 
 func allowUpstream[C room.Command]() {
 	var zero C
-	upstreamCommands[zero.Name()] = func(b []byte) (room.Command, error) {
-		var cmd C
-		err := json.Unmarshal(b, &cmd)
-		return cmd, err
-	}
+	upstreamCommands[zero.Name()] = room.DecodeCommand[C]
 }
 
 func init() {
 	for _, allow := range []func(){
 		allowUpstream[room.Publish], allowUpstream[room.Unpublish], allowUpstream[room.Unmute], allowUpstream[room.Claim],
-		allowUpstream[room.Mute], allowUpstream[room.MuteAll], allowUpstream[room.Lock], allowUpstream[room.Deny], allowUpstream[room.Remove],
 		allowUpstream[room.Present], allowUpstream[room.Absent], allowUpstream[room.SetBot], allowUpstream[room.Restart],
 		allowUpstream[room.StandBy], allowUpstream[room.HandOver], allowUpstream[room.Speaking], allowUpstream[room.Lost],
-		allowUpstream[room.Withdraw], allowUpstream[room.Decline], allowUpstream[room.Tick], allowUpstream[room.StartRaid],
-		allowUpstream[room.ReportUnmixed],
+		allowUpstream[room.Withdraw], allowUpstream[room.Decline], allowUpstream[room.Tick], allowUpstream[room.ReportUnmixed],
 	} {
 		allow()
 	}

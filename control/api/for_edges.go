@@ -112,9 +112,9 @@ func (a *Router) ExecuteAtEdge(ctx context.Context, id rotunda.RoomID, raw strin
 	if ctx, err = a.Meter(ctx, storageOf(cmd), c, id); err != nil {
 		return nil, fmt.Errorf("%w: %v", room.ErrFull, err)
 	}
-	if room.Restricts(cmd) {
+	if operation := room.RestrictionOperation(cmd); operation != "" {
 		for _, op := range a.table {
-			if op.Consistency == Urgent && op.ID == operationOf(cmd) {
+			if op.Consistency == Urgent && op.ID == operation {
 				return a.execute(context.WithValue(ctx, claimsKey{}, c), &op.Operation, id, cmd)
 			}
 		}
@@ -124,20 +124,6 @@ func (a *Router) ExecuteAtEdge(ctx context.Context, id rotunda.RoomID, raw strin
 		return nil, err
 	}
 	return a.cfg.Control.Do(ctx, id, actor, cmd)
-}
-
-func operationOf(cmd room.Command) string {
-	switch c := cmd.(type) {
-	case room.MuteAll:
-		return "muteAll"
-	case room.StartRaid:
-		return "startRaid"
-	case room.Mute:
-		if c.Hold {
-			return "silence"
-		}
-	}
-	return cmd.Name()
 }
 
 // presenceProofMax is how long after a token has expired an edge may use it to report its user's presence.

@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -87,6 +88,14 @@ func (c Approve) decide(d *draft) error {
 	}
 	d.emit(Event{Type: EventApproved, User: c.User, Name: ask.Name, SSRC: d.ssrc(c.User)})
 	return nil
+}
+
+func init() {
+	declareRestriction[Deny](restriction{
+		event:     EventDenied,
+		operation: func(Command) string { return "deny" },
+		applies:   func(s *State, e Event, _ *Event) bool { return s.queue.has(e.User) },
+	})
 }
 
 func (c Deny) decide(d *draft) error {
@@ -180,6 +189,22 @@ func (d *draft) follow(u rotunda.UserID) {
 	}
 }
 
+func init() {
+	declareRestriction[Mute](restriction{
+		event: EventMuted, urgent: true,
+		operation: func(c Command) string {
+			if c.(Mute).Hold {
+				return "silence"
+			}
+			return "mute"
+		},
+		applies: func(s *State, e Event, out *Event) bool {
+			out.Hold = e.Hold && e.User != s.Host && s.SSRC(e.User) != 0 && !s.voices[e.User].silenced
+			return out.Hold || !s.Muted(e.User)
+		},
+	})
+}
+
 func (c Mute) decide(d *draft) error {
 	reason, err := text("reason", c.Reason, NoteMax, true)
 	if err != nil {
@@ -221,6 +246,21 @@ func (c Unmute) decide(d *draft) error {
 	return nil
 }
 
+func init() {
+	declareRestriction[MuteAll](restriction{
+		event: EventMutedAll, urgent: true,
+		operation: func(Command) string { return "muteAll" },
+		applies: func(s *State, e Event, out *Event) bool {
+			for _, u := range e.Users {
+				if !s.Muted(u) && !slices.Contains(out.Users, u) {
+					out.Users = append(out.Users, u)
+				}
+			}
+			return len(out.Users) > 0
+		},
+	})
+}
+
 func (MuteAll) decide(d *draft) error {
 	mine := d.effective(d.actor).Rank()
 	if d.actor.System {
@@ -236,6 +276,26 @@ func (MuteAll) decide(d *draft) error {
 		d.emit(Event{Type: EventMutedAll, Users: users})
 	}
 	return nil
+}
+
+func init() {
+	declareRestriction[Remove](restriction{
+		event: EventRemoved, urgent: true,
+		operation: func(Command) string { return "remove" },
+		applies: func(s *State, e Event, out *Event) bool {
+			if e.User == "" || e.User == s.Host || e.User.Valid() != nil {
+				return false
+			}
+			r, removed := s.removed[e.User]
+			out.Ban = e.Ban && (r.Ban || s.bans() < BansMax)
+			out.Confined = out.Ban && e.Confined
+			if out.Ban && (r.Bar != "" || s.barred(e.User, e.Bar) <= barsMax) {
+				out.Bar = cmp.Or(r.Bar, e.Bar)
+			}
+			known := removed && !r.At.Before(e.At) || r.Ban // removed since, or refused anyway
+			return !known || out.Ban && (!r.Ban || r.Confined && !out.Confined) || out.Bar != r.Bar
+		},
+	})
 }
 
 func (c Remove) decide(d *draft) error {

@@ -97,6 +97,17 @@ func (s *State) MayReact(u rotunda.UserID) bool {
 	return true
 }
 
+func init() {
+	declareRestriction[Lock](restriction{
+		event: EventLocked, urgent: true, recorded: true,
+		operation: func(Command) string { return "lock" },
+		applies: func(s *State, e Event, out *Event) bool {
+			out.Note = e.Note
+			return !s.Locked()
+		},
+	})
+}
+
 func (c Lock) decide(d *draft) error {
 	if !d.Locked() {
 		d.emit(Event{Type: EventLocked, Note: c.Key})

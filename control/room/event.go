@@ -226,6 +226,30 @@ type Event struct {
 	Owner rotunda.UserID `json:"owner,omitempty"`
 }
 
+// Urgent reports whether events of this type change who is heard, admitted or recorded. Core nodes send them to each other directly,
+// in addition to the log.
+func (t EventType) Urgent() bool {
+	switch t {
+	case EventEnded, EventErased, EventUnlocked, EventAdmission, EventLinkClosed, EventRole, EventClaimed, EventSucceeded, EventTurnEnded,
+		EventInterpreterRemoved, EventBackstageClosed, EventUnmuted, EventPublished, EventRaidEnded, EventUnsilenced, EventUnexempted,
+		EventRecordRefused, EventRecordDropped, EventRecordEdited:
+		return true
+	}
+	return restrictionByEvent[t].urgent
+}
+
+// Recorded reports whether e belongs to the moderation record: one user's actions on another, changes of host,
+// the room's start and end, and changes to its rules and stage policy. These events survive compaction.
+func (e Event) Recorded() bool {
+	switch e.Type {
+	case EventCreated, EventStarted, EventEnded, EventEdited, EventUnlocked, EventRaidEnded, EventSucceeded, EventReported, EventRefreshed,
+		EventRotationStarted, EventRotationStopped, EventLinkOpened, EventLinkClosed, EventRecording, EventRecordDropped, EventRecordEdited,
+		EventDeniedAll, EventErased:
+		return true
+	}
+	return restrictionByEvent[e.Type].recorded || e.Ban || e.Hold || len(e.Users) > 0 || e.User != "" && e.By != "" && e.User != e.By
+}
+
 // Audience says who may know of an event, and of its content, beside the operator.
 type Audience string
 

@@ -70,7 +70,7 @@ func (s *State) Adopt(facts []Event) []Event {
 			continue
 		}
 		fact := Event{ID: e.ID, At: e.At, By: e.By, Type: e.Type, User: e.User, Name: e.Name, ByName: e.ByName, Reason: e.Reason, Fact: true}
-		if !d.restricts(e, &fact) {
+		if !d.applies(e, &fact) {
 			continue
 		}
 		if len(d.events) == 0 {
@@ -102,44 +102,13 @@ func (d *draft) adoptEnd(e Event) {
 	}
 }
 
-// restricts reports whether e takes anything away in this state, and makes fact say what.
-func (s *State) restricts(e Event, fact *Event) bool {
-	switch e.Type {
-	case EventMuted:
-		fact.Hold = e.Hold && e.User != s.Host && s.SSRC(e.User) != 0 && !s.voices[e.User].silenced
-		return fact.Hold || !s.Muted(e.User)
-	case EventRecordingStopped:
-		return e.Reason == ReasonStorage && s.Recording.On && s.Phase == Live
-	case EventRaidStarted:
-		return !s.Raided()
-	case EventMutedAll:
-		for _, u := range e.Users {
-			if !s.Muted(u) && !slices.Contains(fact.Users, u) {
-				fact.Users = append(fact.Users, u)
-			}
-		}
-		return len(fact.Users) > 0
-	case EventPublished, EventUnpublished:
-		return s.reconnectApplies(e, fact)
-	case EventDenied:
-		return s.queue.has(e.User)
-	case EventLocked:
-		fact.Note = e.Note
-		return !s.Locked()
-	case EventRemoved:
-		if e.User == "" || e.User == s.Host || e.User.Valid() != nil {
-			return false
-		}
-		r, removed := s.removed[e.User]
-		fact.Ban = e.Ban && (r.Ban || s.bans() < BansMax)
-		fact.Confined = fact.Ban && e.Confined
-		if fact.Ban && (r.Bar != "" || s.barred(e.User, e.Bar) <= barsMax) {
-			fact.Bar = cmp.Or(r.Bar, e.Bar)
-		}
-		known := removed && !r.At.Before(e.At) || r.Ban // removed since, or refused anyway
-		return !known || fact.Ban && (!r.Ban || r.Confined && !fact.Confined) || fact.Bar != r.Bar
+// applies reports whether the offline decision e still changes s, and completes out, the event to append for it.
+func (s *State) applies(e Event, out *Event) bool {
+	if e.Type == EventPublished || e.Type == EventUnpublished {
+		return s.reconnectApplies(e, out)
 	}
-	return false
+	r, ok := restrictionByEvent[e.Type]
+	return ok && r.applies(s, e, out)
 }
 
 // Overlay returns the state as it stands with the facts that are not in its log: the same on every node that knows the
@@ -165,15 +134,6 @@ func (s *State) adopt(id string) {
 
 // Adopted reports whether the fact of that id is among the last that came into the log.
 func (s *State) Adopted(id string) bool { return slices.Contains(s.adopted, id) }
-
-// Restricts reports whether cmd only takes away, so that Restrict decides it while the log is away.
-func Restricts(cmd Command) bool {
-	switch cmd.(type) {
-	case Mute, MuteAll, Lock, Deny, Remove, StartRaid, SuspendRecording:
-		return true
-	}
-	return false
-}
 
 // Terminates reports whether cmd ends the room for an operator or the room's back end. Restrict accepts such a command.
 func Terminates(a Actor, cmd Command) bool {

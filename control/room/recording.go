@@ -151,6 +151,15 @@ func (StopRecording) decide(d *draft) error {
 	return nil
 }
 
+func init() {
+	declareRestriction[SuspendRecording](restriction{
+		event: EventRecordingStopped, urgent: true, recorded: true,
+		applies: func(s *State, e Event, _ *Event) bool {
+			return e.Reason == ReasonStorage && s.Recording.On && s.Phase == Live
+		},
+	})
+}
+
 func (SuspendRecording) decide(d *draft) error {
 	if d.Recording.On && d.Phase == Live {
 		d.emit(Event{Type: EventRecordingStopped, Reason: ReasonStorage})

@@ -86,6 +86,14 @@ func (c Unsilence) decide(d *draft) error {
 	return nil
 }
 
+func init() {
+	declareRestriction[StartRaid](restriction{
+		event: EventRaidStarted, urgent: true, recorded: true,
+		operation: func(Command) string { return "startRaid" },
+		applies:   func(s *State, _ Event, _ *Event) bool { return !s.Raided() },
+	})
+}
+
 func (StartRaid) decide(d *draft) error {
 	if d.Raided() {
 		return nil
