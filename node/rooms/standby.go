@@ -52,11 +52,6 @@ func (h *home) watchOther() {
 		h.logger.Error("cannot subscribe to the other home's program", "stream", want.Stream.String(), "origin", want.Origin, "error", err)
 		return
 	}
-	sub.OnPath(func(works bool) {
-		h.mixMu.Lock()
-		defer h.mixMu.Unlock()
-		h.role.Path(works)
-	})
 	h.watching = &pulled{Pull: *want, sub: sub}
 	h.watches.Store(true)
 }

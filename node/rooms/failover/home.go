@@ -82,9 +82,6 @@ func (h *Home) Watches(epoch rotunda.Epoch) bool {
 // Listen records that the subscription to the other node's program starts now.
 func (h *Home) Listen(now time.Time) { h.watch.Begin(now) }
 
-// Path records whether a working path to the other node exists.
-func (h *Home) Path(works bool) { h.watch.Path(works) }
-
 // Direct records whether the other node's program arrives over a working link to that node.
 func (h *Home) Direct(direct bool) { h.watch.Direct(direct) }
 
@@ -102,7 +99,7 @@ func (h *Home) Receive(now time.Time, epoch rotunda.Epoch, speech bool) {
 // Congested records that a full link may be dropping the other node's program. That node is alive, and a takeover would not relieve the link.
 func (h *Home) Congested(now time.Time) {
 	if !h.writes {
-		h.watch.Congested(now)
+		h.watch.Frame(now, false)
 	}
 }
 

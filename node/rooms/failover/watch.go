@@ -4,26 +4,18 @@ import (
 	"time"
 
 	"rotunda/internal/backoff"
+	"rotunda/internal/stall"
 )
 
 const (
 	// speechMax is how long a standby waits for the home's next frame during speech before it takes over. During
-	// speech, a frame normally arrives every 20 ms.
+	// speech, a frame normally arrives every 20 ms. It exceeds StallMax, so that a home notices every stall that can cause a takeover.
 	speechMax = 240 * time.Millisecond
 	// silenceMax replaces speechMax during silence, when a frame normally arrives every 400 ms. It also applies while a
 	// link to the home works: the home is then alive, and the path may have become full, which the home needs a round trip to notice.
 	silenceMax = 400*time.Millisecond + speechMax
-	// brokenMax is how long a standby waits for the next frame before it takes over, if the cascade reports that no
-	// path to the home works. A short stall of the home also causes that report. A home notices only stalls longer than
-	// StallMax, so with a lower limit the standby could take over while the home keeps writing, unaware of it.
-	brokenMax = StallMax + 60*time.Millisecond
 	// firstFrameMax is how long a standby waits for the first frame after it subscribes, before it takes over.
 	firstFrameMax = 3 * time.Second
-	// checkGapMax limits how much of the time between two calls of Watch.Stopped counts toward the timeout. The calls
-	// are normally 25 ms apart. A longer gap means that this process is busy, so the home's frames may have arrived
-	// without being read yet. For example, a standby that checks only every StallMax takes half a second, twice the
-	// usual time, to declare the home dead.
-	checkGapMax = 50 * time.Millisecond
 	// StallMax is the longest time for which this process may fail to run without counting as stalled. After a stall,
 	// its timeouts may have expired wrongly and its queued frames are stale.
 	StallMax = 100 * time.Millisecond
@@ -31,56 +23,39 @@ const (
 
 // Watch detects that a subscribed program has stopped. It is not safe for concurrent use. Call Begin first.
 type Watch struct {
-	arrived  time.Time // when the last frame arrived, or the watch began
-	last     time.Time // when the timeout started
-	checked  time.Time // when Stopped was last called
-	received bool      // a frame has arrived
-	speech   bool      // the last frame contained speech
-	broken   bool      // no path works
-	direct   bool      // a link to the home works
-	dropped  bool      // a full link seems to drop the program
+	meter   stall.Meter
+	last    time.Time     // when the last frame arrived, or the watch began
+	lost    time.Duration // the meter's reading at that time
+	timeout time.Duration // how long the next frame may take
+	direct  bool          // a link to the home works
 }
 
 // Begin resets the watch.
-func (w *Watch) Begin(now time.Time) { *w = Watch{arrived: now, last: now, checked: now} }
+func (w *Watch) Begin(now time.Time) {
+	*w = Watch{last: now, timeout: firstFrameMax}
+	w.tick(now)
+}
+
+// tick tolerates one missed check, so that ordinary scheduling delays do not postpone a takeover.
+func (w *Watch) tick(now time.Time) { w.meter.Tick(now, 2*CheckEvery) }
 
 // Frame records the arrival of a frame. speech is whether the frame contains any speaker.
 func (w *Watch) Frame(now time.Time, speech bool) {
-	w.arrived, w.last, w.received, w.speech, w.dropped = now, now, true, speech, false
+	w.last, w.lost, w.timeout = now, w.meter.Lost(now), silenceMax
+	if speech {
+		w.timeout = speechMax
+	}
 }
-
-// Congested restarts the timeout, because a full link may be dropping the program.
-func (w *Watch) Congested(now time.Time) {
-	w.last, w.received, w.speech, w.dropped = now, true, false, now.Sub(w.arrived) > speechMax
-}
-
-// Path records whether a working path exists.
-func (w *Watch) Path(working bool) { w.broken = !working }
 
 // Direct records whether the program arrives over a working link to the home.
 func (w *Watch) Direct(direct bool) { w.direct = direct }
 
-// Stopped reports whether the program has stopped, that is, whether no frame has arrived within the timeout. Call it at
-// least every checkGapMax. If two calls are further apart, only checkGapMax of the gap counts toward the timeout,
-// because this process was busy and may have unread frames. If they are more than StallMax apart, the timeout restarts.
+// Stopped reports whether no frame has arrived within the timeout. Call it every CheckEvery. Time in which this process
+// was stalled does not count, because it may have unread frames.
 func (w *Watch) Stopped(now time.Time) bool {
-	switch pause := now.Sub(w.checked); {
-	case pause > StallMax:
-		w.last = now
-	case pause > checkGapMax:
-		w.last = w.last.Add(min(pause-checkGapMax, now.Sub(w.last)))
-	}
-	w.checked = now
-	limit := silenceMax
-	switch {
-	case !w.received:
-		limit = firstFrameMax
-	case w.broken && !w.dropped: // a suspect link may still deliver frames, which a dropped program cannot show
-		limit = brokenMax
-	case w.speech && !w.direct:
-		limit = speechMax
-	}
-	return now.Sub(w.last) > limit
+	w.tick(now)
+	waited := now.Sub(w.last) - (w.meter.Lost(now) - w.lost)
+	return waited > w.timeout && (!w.direct || waited > silenceMax)
 }
 
 const (

@@ -8,7 +8,7 @@ import (
 func TestWatch(t *testing.T) {
 	type step struct {
 		at time.Duration // time of the step
-		do string        // "frame" (speech), "silence", "congested", "broken" or "works" (any path), "direct" or "relayed", "stall" or "wake" (this process)
+		do string        // "frame" (speech), "silence", "congested", "direct" or "relayed", "stall" or "wake" (this process)
 	}
 	const ms = time.Millisecond
 	for _, c := range []struct {
@@ -18,22 +18,19 @@ func TestWatch(t *testing.T) {
 	}{
 		{"in the middle of a word", []step{{0, "frame"}, {20 * ms, "frame"}}, 280 * ms},
 		{"in silence", []step{{0, "frame"}, {20 * ms, "silence"}, {420 * ms, "silence"}}, 1080 * ms},
-		{"all paths are broken", []step{{0, "frame"}, {20 * ms, "broken"}}, 180 * ms},
-		{"paths look broken while the home stalls", []step{{0, "frame"}, {80 * ms, "broken"}, {160 * ms, "works"}, {160 * ms, "frame"}, {180 * ms, "silence"}}, 840 * ms},
-		{"paths break in silence", []step{{0, "silence"}, {200 * ms, "broken"}}, 200 * ms},
-		{"repaired in time", []step{{0, "frame"}, {20 * ms, "broken"}, {80 * ms, "works"}}, 260 * ms},
 		{"the link to the home works", []step{{0, "direct"}, {20 * ms, "frame"}}, 680 * ms},
 		{"the link to the home fails", []step{{0, "direct"}, {20 * ms, "frame"}, {160 * ms, "relayed"}}, 280 * ms},
-		{"the only link fails", []step{{0, "direct"}, {0, "frame"}, {80 * ms, "broken"}}, 180 * ms},
-		{"a congested link fails", []step{{0, "frame"}, {80 * ms, "congested"}, {80 * ms, "broken"}}, 260 * ms},
-		{"a link that drops the program fails", []step{{0, "frame"}, {200 * ms, "congested"}, {400 * ms, "congested"}, {400 * ms, "broken"}}, 1060 * ms},
-		{"the link fails after the program has returned", []step{{0, "broken"}, {800 * ms, "congested"}, {820 * ms, "frame"}}, 1000 * ms},
-		{"no frame ever arrives", []step{{0, "broken"}}, 3020 * ms},
-		{"this process stalled", []step{{0, "frame"}, {120 * ms, "stall"}, {900 * ms, "wake"}}, 1160 * ms},
+		{"a link is congested", []step{{0, "frame"}, {200 * ms, "congested"}, {400 * ms, "congested"}}, 1060 * ms},
+		{"the program returns after congestion", []step{{800 * ms, "congested"}, {820 * ms, "frame"}}, 1080 * ms},
+		{"no frame ever arrives", nil, 3020 * ms},
+		{"no frame ever arrives over a working link", []step{{0, "direct"}}, 3020 * ms},
+		{"this process stalled", []step{{0, "frame"}, {120 * ms, "stall"}, {900 * ms, "wake"}}, 1000 * ms},
+		{"this process stalled before the last frame", []step{{120 * ms, "stall"}, {900 * ms, "wake"}, {900 * ms, "frame"}}, 1160 * ms},
+		{"this process stalled before the first check", []step{{0, "frame"}, {0, "stall"}, {900 * ms, "wake"}}, 1100 * ms},
 	} {
 		start := time.Unix(1e9, 0)
-		var w Watch
-		w.Begin(start)
+		h := New(start, 1, false, tenureMin)
+		w := &h.watch
 		stalled := false
 		var got time.Duration
 		for at := time.Duration(0); got == 0 && at < 5*time.Second; at += 20 * ms {
@@ -44,10 +41,8 @@ func TestWatch(t *testing.T) {
 				switch s.do {
 				case "frame", "silence":
 					w.Frame(start.Add(at), s.do == "frame")
-				case "broken", "works":
-					w.Path(s.do == "works")
 				case "congested":
-					w.Congested(start.Add(at))
+					h.Congested(start.Add(at))
 				case "direct", "relayed":
 					w.Direct(s.do == "direct")
 				case "stall", "wake":
