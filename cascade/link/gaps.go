@@ -6,7 +6,6 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/wire"
-	"rotunda/internal/compat060"
 	"rotunda/internal/wait"
 )
 
@@ -122,9 +121,6 @@ func (l *Link) hearFrames(b []byte, f *rotunda.Frame, h Handler) (n int, err err
 		var a wire.Alias
 		if a, b, err = wire.ParseFrame(b, f); err == nil {
 			n++
-			if !l.translator.current.Load() { // also before the peer's hello, which a datagram can overtake
-				compat060.UpgradeFrame(f)
-			}
 			l.gaps.frame(a, f.Seq)
 			h.Frame(a, f)
 		}

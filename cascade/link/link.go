@@ -16,7 +16,6 @@ import (
 	"rotunda"
 	"rotunda/cascade/peerauth"
 	"rotunda/cascade/wire"
-	"rotunda/internal/compat060"
 	"rotunda/internal/watchdog"
 )
 
@@ -83,7 +82,6 @@ type Link struct {
 	control  outbox
 	receipts receipts
 
-	translator translator
 	protection *protection
 	arrivals   arrivals
 	status     status
@@ -144,18 +142,12 @@ func (l *Link) usage() peerauth.Usage {
 // Send queues a frame for the peer. It never blocks, and allocates only when the link's load grows. A full link drops the frames of the
 // lowest ranks. The alias must be Valid and the frame Encodable.
 func (l *Link) Send(a wire.Alias, rank wire.Rank, f *rotunda.Frame) {
-	if !l.translator.current.Load() {
-		old := compat060.OldFrame(f)
-		f = &old
-	}
 	l.ring.push(time.Now(), a, rank, f)
 }
 
 // Control queues a message for the peer; it never blocks. Control messages are never dropped: a peer
 // that does not take them loses the link.
-func (l *Link) Control(m wire.Message) { l.translator.send(m, l.put) }
-
-func (l *Link) put(m wire.Message) {
+func (l *Link) Control(m wire.Message) {
 	l.receipts.sent()
 	if !l.control.put(m, controlMax) {
 		l.Close(ErrOverflow)
@@ -202,7 +194,7 @@ func (l *Link) note(k noteKey, m wire.Message) bool {
 		return false
 	}
 	l.receipts.sent()
-	if !l.control.note(k, l.translator.outgoing(m)) {
+	if !l.control.note(k, m) {
 		l.e.dropped(dropQueueFull)
 		return false
 	}
@@ -329,11 +321,10 @@ func (l *Link) readControl(s *quic.Stream, h Handler) error {
 		case newer, receipt:
 			continue
 		case is:
-			l.translator.greet(hello.Revision, l.put)
 			l.receipts.active.Store(true)
 			l.greeted.Store(true)
 		}
-		if err := l.floods.deliver(h, l.translator.incoming(m), false); err != nil {
+		if err := l.floods.deliver(h, m, false); err != nil {
 			return l.violation(err)
 		}
 		if _, is := m.(wire.Unsubscribe); is {

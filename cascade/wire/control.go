@@ -32,11 +32,8 @@ const LengthSize = 2
 // Revision is what this package speaks; hello carries it. ALPN changes when an older node could not follow.
 const Revision uint8 = 8
 
-// RevisionFields is the first revision with a frame's fields, the tracks of presence and captions, and summaries that consist of fields.
-const RevisionFields uint8 = 8
-
 // RevisionMin is the oldest revision that a peer may speak.
-const RevisionMin uint8 = 7
+const RevisionMin uint8 = 8
 
 // Message is one control message: Hello, Subscribe, Unsubscribe, Gone, Flood, Up, Down, Ask, Answer, Resume, Receipt,
 // Priority, Shed, or an Unknown one.

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/internal/compat060"
 	"rotunda/node/audio/mix"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
@@ -64,7 +63,6 @@ type testHome struct {
 	from, until int
 	up          []int // the delay from each speaker
 	down        int   // the delay to the listener
-	old         bool  // it runs release 0.6.0
 }
 
 type homeFrame struct {
@@ -76,10 +74,7 @@ type homeFrame struct {
 func (h testHome) run(epoch rotunda.Epoch, voices []*noiseVoice, interpreted bool) (out []homeFrame) {
 	at, r := h.from, rand.New(rand.NewPCG(uint64(epoch), 0))
 	m := mix.New(mix.Options{}, opus.Codecs(), rotunda.FrameWriterFunc(func(f *rotunda.Frame) {
-		if f.Payload = bytes.Clone(f.Payload); h.old {
-			*f = compat060.OldFrame(f)
-			compat060.UpgradeFrame(f)
-		}
+		f.Payload = bytes.Clone(f.Payload)
 		if f.Sources.Len() > 0 { // a new home suppresses silence
 			out = append(out, homeFrame{at + h.down + r.IntN(10), epoch, *f})
 		}
@@ -113,7 +108,6 @@ func TestHandoverKeepsTimeline(t *testing.T) {
 	}{
 		"alone, longer path":    {old: testHome{up: []int{3}}, next: testHome{up: []int{20}, down: 10}},
 		"alone, shorter path":   {old: testHome{up: []int{90}, down: 110}, next: testHome{up: []int{3}}},
-		"overlap, from 0.6.0":   {old: testHome{up: []int{3, 48}, down: 140, old: true}, next: testHome{up: []int{95, 7}, down: 70}},
 		"overlap, longer path":  {old: testHome{up: []int{3, 48}, down: 140}, next: testHome{up: []int{95, 7}, down: 70}},
 		"overlap, shorter path": {old: testHome{up: []int{95, 7}, down: 70}, next: testHome{up: []int{3, 48}}},
 		"interpretation":        {old: testHome{up: []int{3, 48}, down: 140}, next: testHome{up: []int{95, 7}, down: 70}, interpreted: true},

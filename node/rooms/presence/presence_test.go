@@ -12,7 +12,6 @@ import (
 	"pgregory.net/rapid"
 
 	"rotunda"
-	"rotunda/internal/compat060"
 	"rotunda/internal/fields"
 	"rotunda/node/rooms/presence"
 )
@@ -44,30 +43,6 @@ func TestGolden(t *testing.T) {
 		4a0d 0a03657665 1206e29da4efb88f 5212 0a05675f616461 1203416461 1a042f702f31 520c 0a05675f626f62 1203426f62`)
 	checkDecoding(t, golden.Encode(), golden)
 	checkDecoding(t, fields.AppendBytes(golden.Encode(), 99, "of a newer release"), golden)
-}
-
-func TestRelease060(t *testing.T) {
-	old := compat060.OldSummary(golden.Encode())
-	checkEncoding(t, old, `01 ac02 07 07 06e29da4efb88f 01 04f09f918f 0c 04f48fb480 02 06f48fb880236e 04 06f48fb8803730 01 05f48fb88071 03
-		07f48fbc81657665 01 02 05675f616461 03416461 042f702f31 05675f626f62 03426f62 00`)
-	checkDecoding(t, compat060.NewSummary(old, presence.SizeMax), golden)
-	checkDecoding(t, compat060.NewSummary(compat060.OldSummary(presence.Summary{}.Encode()), presence.SizeMax), presence.Summary{})
-	for n := range len(old) {
-		if b := compat060.NewSummary(old[:n], presence.SizeMax); b != nil {
-			t.Errorf("the first %d bytes convert to %x, want nil", n, b)
-		}
-	}
-
-	busy := presence.Summary{Questions: 3}
-	for i := range presence.PoorUplinksMax {
-		busy.PoorUplinks = append(busy.PoorUplinks, rotunda.SSRC(i+1))
-		busy.Roster = append(busy.Roster, presence.Person{User: rotunda.UserID(fmt.Sprint("u", i)), Name: strings.Repeat("x", 40)})
-	}
-	old = compat060.OldSummary(busy.Encode())
-	got, err := presence.Decode(compat060.NewSummary(old, presence.SizeMax))
-	if err != nil || len(old) > 1024 || got.Questions != 3 || len(got.PoorUplinks) != 15 || len(got.Roster) == 0 {
-		t.Errorf("got %+v in %d bytes, %v; want the questions, 15 poor uplinks and users in 1024 bytes", got, len(old), err)
-	}
 }
 
 func summaries(t *rapid.T, label string) presence.Summary {
@@ -170,11 +145,7 @@ func TestEncodeCuts(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	f.Add(presence.Summary{Listeners: 300, Reactions: map[string]int{"👏": 12}, Roster: []presence.Person{{User: "g_ada", Name: "Ada"}}}.Encode())
 	f.Add(golden.Encode())
-	f.Add(compat060.OldSummary(golden.Encode()))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if old, upgraded := compat060.OldSummary(b), compat060.NewSummary(b, presence.SizeMax); len(old) > 1024 || len(upgraded) > presence.SizeMax {
-			t.Fatalf("converts to %d and %d bytes", len(old), len(upgraded))
-		}
 		s, err := presence.Decode(b)
 		if err != nil {
 			if !errors.Is(err, presence.ErrMalformed) {
