@@ -105,7 +105,7 @@ func (m *Mesh) flooded(port relay.Port, msg wire.Flood, now time.Time) {
 // spread sends the recent messages to the neighbors that lack them. It runs when a link starts or fails, and every second, which
 // repairs the overlay after failures and changes of membership. The caller holds m.mu.
 func (m *Mesh) spread(now time.Time) {
-	for _, kind := range slices.Sorted(maps.Keys(m.floods)) { // decisions first, because a node of 0.6.0 has one rate limit for all kinds
+	for _, kind := range slices.Sorted(maps.Keys(m.floods)) { // decisions first, because all kinds share a link's queue
 		if m.floods[kind].Active(now) {
 			m.spreadKind(kind, now)
 		}

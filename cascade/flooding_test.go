@@ -19,7 +19,7 @@ func TestFloodInALargerMesh(t *testing.T) {
 		in := map[rotunda.NodeID]*inbox{}
 		for i := range 12 {
 			cfg := w.config([]rotunda.Region{"us", "eu", "ap"}[i%3], rotunda.NodeID(fmt.Sprint("n", i)))
-			cfg.Self.Capability, cfg.Logger = rotunda.CapabilityMin, slog.New(slog.DiscardHandler)
+			cfg.Logger = slog.New(slog.DiscardHandler)
 			w.start(cfg)
 			in[cfg.Self.ID] = w.inbox(cfg.Self.ID)
 		}

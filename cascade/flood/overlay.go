@@ -27,7 +27,6 @@ type Node struct {
 	Edge bool
 
 	suspect bool
-	leaf    bool // it runs release 0.6.0, which does not forward along the rings
 }
 
 // NewOverlay returns the overlay of self and the members that are up.
@@ -55,7 +54,7 @@ func NewOverlay(self rotunda.Member, members []rotunda.Member) (o Overlay) {
 		at := slices.IndexFunc(places, func(p place) bool { return p.member == &self })
 		for i := 1; i < len(places); i++ {
 			m := places[(at+i)%len(places)].member
-			o.rings[ring] = append(o.rings[ring], Node{m.ID, m.Edge, m.State == rotunda.Suspect, m.Capability < rotunda.CapabilityMin})
+			o.rings[ring] = append(o.rings[ring], Node{m.ID, m.Edge, m.State == rotunda.Suspect})
 		}
 	}
 	return o
@@ -70,7 +69,7 @@ func (o Overlay) Direct() []Node {
 }
 
 // Neighbors returns the nodes to which this node forwards messages: in both directions of each ring, the first one that works. It
-// also returns the leaves that it passes, and the first suspect or failed node, which may have recovered.
+// also returns the first suspect or failed node, which may have recovered.
 func (o Overlay) Neighbors(failed func(rotunda.NodeID) bool) (nodes []Node) {
 	for _, ring := range o.rings {
 		for _, backward := range [...]bool{false, true} {
@@ -79,8 +78,8 @@ func (o Overlay) Neighbors(failed func(rotunda.NodeID) bool) (nodes []Node) {
 				if backward {
 					n = ring[len(ring)-1-i]
 				}
-				works := !n.leaf && !n.suspect && !failed(n.ID)
-				if (works || n.leaf || i == 0) && !slices.Contains(nodes, n) {
+				works := !n.suspect && !failed(n.ID)
+				if (works || i == 0) && !slices.Contains(nodes, n) {
 					nodes = append(nodes, n)
 				}
 				if works {
@@ -96,5 +95,5 @@ func (o Overlay) Neighbors(failed func(rotunda.NodeID) bool) (nodes []Node) {
 // that it has become a neighbor.
 func (o Overlay) Substitutes(failed func(rotunda.NodeID) bool) []Node {
 	usual := o.Neighbors(func(rotunda.NodeID) bool { return false })
-	return slices.DeleteFunc(o.Neighbors(failed), func(n Node) bool { return n.leaf || slices.Contains(usual, n) })
+	return slices.DeleteFunc(o.Neighbors(failed), func(n Node) bool { return slices.Contains(usual, n) })
 }

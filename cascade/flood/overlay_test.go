@@ -15,22 +15,20 @@ func members(r *rand.Rand, n int) (all []rotunda.Member) {
 	for i := range n {
 		all = append(all, rotunda.Member{
 			ID: rotunda.NodeID(fmt.Sprintf("n%d-%d", i, r.Uint32())), Region: rotunda.Region(fmt.Sprint("r", i%(1+n/10))),
-			State: rotunda.Alive, Capability: rotunda.CapabilityMin,
+			State: rotunda.Alive,
 		})
 	}
 	return all
 }
 
-// broadcast follows a message from the first member, which each node forwards according to its view. Lost nodes receive nothing,
-// and leaves forward nothing. It returns the copies that each node received, and the longest path.
+// broadcast follows a message from the first member, which each node forwards according to its view. Lost nodes receive nothing.
+// It returns the copies that each node received, and the longest path.
 func broadcast(all []rotunda.Member, view func(self int) []rotunda.Member, lost map[rotunda.NodeID]bool) (copies map[rotunda.NodeID]int, depth int) {
 	copies = map[rotunda.NodeID]int{}
 	hops := map[rotunda.NodeID]int{all[0].ID: 0}
 	for queue := []int{0}; len(queue) > 0; queue = queue[1:] {
 		self := all[queue[0]]
-		if depth = hops[self.ID]; self.Capability < rotunda.CapabilityMin {
-			continue
-		}
+		depth = hops[self.ID]
 		for _, n := range flood.NewOverlay(self, view(queue[0])).Neighbors(func(id rotunda.NodeID) bool { return lost[id] }) {
 			if lost[n.ID] {
 				continue
@@ -68,12 +66,9 @@ func TestOverlayReachesAllSurvivors(t *testing.T) {
 	for seed := range uint64(60) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		all, lost := members(r, 3+r.IntN(100)), map[rotunda.NodeID]bool{}
-		loss, old := r.Float64(), float64(seed%2)*r.Float64()
+		loss := r.Float64()
 		for i := 1; i < len(all); i++ {
 			lost[all[i].ID] = r.Float64() < loss
-			if r.Float64() < old {
-				all[i].Capability = rotunda.CapabilityMin - 1
-			}
 		}
 		copies, _ := broadcast(all, func(int) []rotunda.Member { return all }, lost)
 		for _, m := range all[1:] {
