@@ -48,8 +48,8 @@ type Config struct {
 	// private or restricted room to an edge. Both are called like Fence, and may be nil.
 	Core   func() rotunda.NodeID
 	Serves func(edge rotunda.NodeID, room rotunda.RoomID) bool
-	// EdgeFloods lists the kinds of floods that edges receive and relay. Core nodes accept only FloodsFromEdges from them.
-	EdgeFloods, FloodsFromEdges []uint8
+	// EdgeFloods lists the kinds of floods that edges receive and relay. Core nodes accept no floods from them.
+	EdgeFloods []uint8
 	// Metrics counts; nil counts nothing. Logger gets one line per change of state; nil: slog.Default.
 	Metrics  *metrics.Set
 	Watchdog *watchdog.Watchdog // nil: stalls are not detected

@@ -100,7 +100,7 @@ func (m *Mesh) carries(fromEdge, toEdge bool, kind uint8) bool {
 	if toEdge {
 		return slices.Contains(m.cfg.EdgeFloods, kind)
 	}
-	return !fromEdge || slices.Contains(m.cfg.FloodsFromEdges, kind)
+	return !fromEdge
 }
 
 // SetRevoked excludes nodes from the mesh, whatever certificates they have. It closes their links.

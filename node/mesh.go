@@ -41,7 +41,7 @@ func (n *Node) openMesh() error {
 			Hold: n.unique.Cleared(),
 		},
 		Delay: delay, Sum: audience.MergeAggregates, Join: rooms.JoinAnswers, Answer: n.answerAsRelay, Fence: n.residencyOf,
-		Core: n.coreOfEdge, Serves: n.edgeServes, EdgeFloods: floods.ToEdges(), FloodsFromEdges: []uint8{floods.Announcement},
+		Core: n.coreOfEdge, Serves: n.edgeServes, EdgeFloods: floods.ToEdges(),
 		Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
 	})
 	if err != nil {
@@ -57,7 +57,7 @@ func (n *Node) openMesh() error {
 		Self: n.cfg.ID, Dir: n.cfg.Data, Files: n.env.Files, Mesh: n.mesh, Monitor: n.monitor, Floods: n.floods, LogAvailable: n.logAvailable, Logger: n.logger,
 	})
 	n.peers = membership.NewPeers(membership.PeersConfig{
-		Config: n.cfg, Self: n.self(), Mesh: n.mesh, Members: n.members, Floods: n.floods, Log: n.logState,
+		Config: n.cfg, Self: n.self(), Mesh: n.mesh, Members: n.members, Log: n.logState,
 		Metrics: n.metrics, Logger: n.logger,
 	})
 	return nil

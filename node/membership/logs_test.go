@@ -4,10 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"rotunda"
-	"rotunda/internal/compat060"
 	"rotunda/node/config"
 )
 
@@ -16,6 +14,7 @@ type infos = []rotunda.NodeInfo
 // alive returns running members named a, b, c and so on.
 func alive(all ...rotunda.NodeInfo) (members []rotunda.Member) {
 	for i, info := range all {
+		info.Known = true
 		members = append(members, rotunda.Member{ID: rotunda.NodeID(rune('a' + i)), State: rotunda.Alive, Info: info})
 	}
 	return members
@@ -61,6 +60,9 @@ func TestLogBootstrapConditions(t *testing.T) {
 	empty, holder := rotunda.NodeInfo{StoresLog: true, EmptyLog: true}, rotunda.NodeInfo{StoresLog: true}
 	left := alive(empty, empty, empty)
 	left[2].State = rotunda.Left
+	unknown := func(edge bool) []rotunda.Member {
+		return append(alive(empty, empty, empty), rotunda.Member{ID: "d", State: rotunda.Alive, Edge: edge})
+	}
 	for name, tc := range map[string]struct {
 		members []rotunda.Member
 		want    string
@@ -70,6 +72,8 @@ func TestLogBootstrapConditions(t *testing.T) {
 		"c has a log that is not open yet":     {alive(empty, empty, holder), "c has a control log"},
 		"an unlisted node has a log":           {alive(empty, empty, empty, holder), "d has a control log"},
 		"a client remembers a log that's lost": {alive(empty, empty, empty, rotunda.NodeInfo{Log: 1}), ""},
+		"a core node sends the old record":     {unknown(false), "d does not report"},
+		"an edge sends the old record":         {unknown(true), ""},
 		"c has left":                           {left, "c has not reported"},
 	} {
 		if got := bootstrapBlocker("a", control, tc.members); !strings.HasPrefix(got, tc.want) || tc.want == "" && got != "" {
@@ -91,19 +95,12 @@ func TestStartingStandaloneNodeBlocksBootstrap(t *testing.T) {
 	}
 }
 
-// A flooded announcement stands in for a record in the old form. An edge's claims about the log count in neither form.
-func TestWithInfo(t *testing.T) {
-	p, claim := NewPeers(PeersConfig{}), rotunda.NodeInfo{Known: true, StoresLog: true, Log: 7, Metrics: "[::]:1"}
-	members := alive(rotunda.NodeInfo{}, claim, rotunda.NodeInfo{}, claim)
-	members[2].Edge, members[3].Edge = true, true
-	for _, m := range members {
-		p.old.Record(m.ID, compat060.Announcement{Log: "x", StoresLog: true, Recognizer: "all", Metrics: "[::]:2", At: 1}, time.Now())
-	}
-	want := infos{
-		{StoresLog: true, Log: hashLogID("x"), Recognizer: uint8(RecognizeAll), Metrics: "[::]:2"}, claim,
-		{Recognizer: uint8(RecognizeNone), Metrics: "[::]:2"}, {Known: true, Recognizer: uint8(RecognizeNone), Metrics: "[::]:1"},
-	}
-	for i, m := range p.withInfo(members) {
+func TestEdgeClaimsAreDiscarded(t *testing.T) {
+	claim := rotunda.NodeInfo{Known: true, StoresLog: true, Log: 7, Recognizer: uint8(RecognizeAll), Metrics: "[::]:1"}
+	members := alive(claim, claim)
+	members[1].Edge = true
+	want := infos{claim, {Known: true, Recognizer: uint8(RecognizeNone), Metrics: "[::]:1"}}
+	for i, m := range NewPeers(PeersConfig{}).withoutEdgeClaims(members) {
 		if m.Info != want[i] {
 			t.Errorf("%s: got %+v, want %+v", m.ID, m.Info, want[i])
 		}

@@ -13,13 +13,10 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
-	"rotunda/cascade/peerauth"
-	"rotunda/internal/compat060"
 	"rotunda/internal/peercall"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/config"
-	"rotunda/node/internal/floods"
 )
 
 const (
@@ -52,7 +49,6 @@ type PeersConfig struct {
 	Self    rotunda.Member
 	Mesh    *cascade.Mesh
 	Members *Members
-	Floods  floods.Floods
 	// Log returns the state of this node's control log.
 	Log     func() LogState
 	Metrics *metrics.Set
@@ -71,8 +67,7 @@ type LogState struct {
 type Peers struct {
 	cfg        PeersConfig
 	began      time.Time
-	section    string // this node's `log` section
-	old        compat060.Announcements
+	section    string                           // this node's `log` section
 	split      atomic.Pointer[LogSplit]         // set once splitChecks checks have agreed
 	members    atomic.Pointer[[]rotunda.Member] // at the last check
 	recognizer atomic.Uint32                    // this node's RecognizerScope
@@ -112,7 +107,9 @@ func (p *Peers) Split() LogSplit { return *p.split.Load() }
 // node that has a log announces a newer record, and its etcd answers.
 func (p *Peers) BootstrapBlocker() string {
 	control := p.cfg.Config.Log.Control
-	blocker := func() string { return bootstrapBlocker(p.cfg.Self.ID, control, p.withInfo(p.cfg.Mesh.Members())) }
+	blocker := func() string {
+		return bootstrapBlocker(p.cfg.Self.ID, control, p.withoutEdgeClaims(p.cfg.Mesh.Members()))
+	}
 	if why := blocker(); why != "" {
 		return why
 	}
@@ -130,17 +127,10 @@ func (p *Peers) BootstrapBlocker() string {
 // ServeSection serves peercall.LogSection.
 func (p *Peers) ServeSection(context.Context, []byte) []byte { return []byte(p.section) }
 
-// withInfo completes the other members' Info in place. An edge has no say about the control log or the recognizer.
-func (p *Peers) withInfo(members []rotunda.Member) []rotunda.Member {
+// withoutEdgeClaims discards, in place, what other edges claim about the control log and the recognizer.
+func (p *Peers) withoutEdgeClaims(members []rotunda.Member) []rotunda.Member {
 	for i := range members {
-		m := &members[i]
-		if m.ID == p.cfg.Self.ID {
-			continue
-		}
-		if !m.Info.Known {
-			m.Info = p.infoFromOld(m.ID)
-		}
-		if m.Edge {
+		if m := &members[i]; m.Edge && m.ID != p.cfg.Self.ID {
 			m.Info = rotunda.NodeInfo{Known: m.Info.Known, Metrics: m.Info.Metrics, Recognizer: uint8(RecognizeNone)}
 		}
 	}
@@ -149,7 +139,6 @@ func (p *Peers) withInfo(members []rotunda.Member) []rotunda.Member {
 
 // Run publishes this node's state and reports nodes with a different log, until ctx ends.
 func (p *Peers) Run(ctx context.Context) error {
-	floods.Receive(p.cfg.Floods, floods.Announcement, func(by peerauth.Peer, a compat060.Announcement) { p.old.Record(by.ID, a, time.Now()) })
 	var info rotunda.NodeInfo
 	for splits := 0; ; { // consecutive checks that found another log
 		log := p.cfg.Log()
@@ -157,10 +146,9 @@ func (p *Peers) Run(ctx context.Context) error {
 		if !p.cfg.Self.Edge {
 			p.cfg.Mesh.SetInfo(info)
 		}
-		members := p.withInfo(p.cfg.Mesh.Members())
+		members := p.withoutEdgeClaims(p.cfg.Mesh.Members())
 		p.members.Store(&members)
 		p.rememberScrapes(members, p.cfg.Members.List)
-		p.announceToOld(log.ID, info, members)
 		splits = p.checkSplit(ctx, compareLogs(info.Log, members), splits)
 		interval := logCheckEvery
 		if log.ID == "" && !p.cfg.Self.Edge {
@@ -218,11 +206,7 @@ func (p *Peers) fetchSection(ctx context.Context, nodes []rotunda.NodeID) string
 	if slices.Contains(nodes, p.cfg.Self.ID) {
 		return p.section
 	}
-	node := nodes[rand.N(len(nodes))]
-	if section := p.old.Of(node).Section; section != "" {
-		return section
-	}
-	section, err := p.callLogSection(ctx, node)
+	section, err := p.callLogSection(ctx, nodes[rand.N(len(nodes))])
 	if err != nil || len(section) > sectionMax {
 		return ""
 	}

@@ -86,7 +86,7 @@ func isLoopback(host string) bool {
 
 // Targets returns the nodes for a scraper at the given host. It fails while this node is joining the mesh.
 func (p *Peers) Targets(scraper string) ([]TargetGroup, error) {
-	members := p.withInfo(slices.Clone(p.cfg.Members.List()))
+	members := slices.Clone(p.cfg.Members.List())
 	p.mu.Lock()
 	for i, m := range members {
 		members[i].Info.Metrics = cmp.Or(m.Info.Metrics, p.scrapes[m.ID])

@@ -15,13 +15,12 @@ import (
 	"rotunda/node/pki"
 )
 
-// The kinds of messages. The numbers are part of the protocol and must never change.
+// The kinds of messages. The numbers are part of the protocol and must never change. Kind 5 is reserved, because nodes of 0.7.0 may send it.
 const (
 	OfflineDecision uint8 = 1 // a decision that was made while the control log was unavailable
 	Drain           uint8 = 2 // an order to drain a node
 	Refusal         uint8 = 3 // a mesh-wide ban of a user, or a revocation of a token
 	ListenerCounts  uint8 = 4 // listener counts (package rooms)
-	Announcement    uint8 = 5 // a node's control log and services, only while a node of release 0.6.0 is present
 	Missing         uint8 = 6 // missing and departed nodes
 	Audit           uint8 = 7 // an audit entry that is not in the control log yet
 	Entries         uint8 = 8 // committed log entries, for nodes whose access to the log has stalled
@@ -31,14 +30,11 @@ const (
 // Listener counts are not signed. The literal also fails to compile if two kinds have the same number.
 var signingContexts = [...]string{
 	OfflineDecision: "rotunda fact 1", Drain: "rotunda drain 1", Refusal: "rotunda refusal 1", ListenerCounts: "",
-	Announcement: "rotunda log 1", Missing: "rotunda missing 1", Audit: "rotunda audit 1", Entries: "rotunda entries 1",
+	Missing: "rotunda missing 1", Audit: "rotunda audit 1", Entries: "rotunda entries 1",
 }
 
 // ToEdges lists the kinds that edges receive and relay. The other kinds name rooms or users, and stay among core nodes.
-func ToEdges() []uint8 { return []uint8{Drain, Announcement, Missing} }
-
-// FromEdge reports whether an edge may sign messages of a kind. Core nodes may sign all kinds.
-func FromEdge(kind uint8) bool { return kind == Announcement }
+func ToEdges() []uint8 { return []uint8{Drain, Missing} }
 
 // Kinds returns the number of kinds, which count from 1.
 func Kinds() uint8 { return uint8(len(signingContexts) - 1) }
@@ -54,10 +50,10 @@ func (f Floods) seal(kind uint8, message []byte) ([]byte, error) {
 	return peerauth.Seal(f.Identity().Certificate, signingContexts[kind], message)
 }
 
-// open verifies that a message was signed by a node that may send its kind, and returns that node.
+// open verifies that a message was signed by a core node, and returns that node.
 func (f Floods) open(kind uint8, sealed []byte) (peerauth.Peer, []byte, error) {
 	by, message, err := peerauth.Open(f.Identity().Roots, time.Now(), signingContexts[kind], sealed)
-	if err == nil && (by.Edge && !FromEdge(kind) || f.Mesh.Revoked(by.ID)) {
+	if err == nil && (by.Edge || f.Mesh.Revoked(by.ID)) {
 		return by, nil, fmt.Errorf("%s may not send this message", by.ID)
 	}
 	return by, message, err

@@ -278,7 +278,7 @@ func (th *thief) tryRoutes(id rotunda.RoomID, host *meshtest.User) {
 // tryFloods signs a message of every kind. It has the fields of a drain order.
 func (th *thief) tryFloods(p *meshtest.EdgePool) {
 	sender := floods.Floods{Mesh: th.mesh, Identity: func() *pki.Node { return th.id }}
-	order := map[string]any{"node": th.core.ID, "given": time.Now(), "until": time.Now().Add(time.Second), "log": "another", "keeps": true, "at": 1}
+	order := map[string]any{"node": th.core.ID, "given": time.Now(), "until": time.Now().Add(time.Second)}
 	for kind := range floods.Kinds() {
 		noError(th.t, sender.Send(kind+1, order))
 	}
