@@ -78,7 +78,7 @@ describe("a microphone", () => {
     return { microphone, seen };
   }
 
-  test("names its last session in each later connection, also after an older node", async (t) => {
+  test("names its last session in each later connection, also after one without a name", async (t) => {
     const advance = virtualTime(t);
     const { microphone, seen } = connect(t, [named("x.1"), named(), named("x.2"), named("x.2")]);
     await advance(100);
@@ -128,22 +128,6 @@ describe("reading one's own writes", () => {
     const fetch = async () => Response.json({}, { status: 201, headers: { Location: "/v1/rooms/k3", ETag: 'W/"2"' } });
     await new Api({ base: () => "", token: () => undefined, fetch, writes }).request("POST", "/v1/rooms", {});
     assert.equal(writes.after("k3"), '"2"');
-  });
-
-  test("a failed read is repeated once without the header", async () => {
-    const sent: Array<string | null> = [];
-    let reachable = true;
-    const api = apiOf(async (_, init) => {
-      if (init?.method === "GET") sent.push(after(init));
-      if (after(init) || !reachable) throw new TypeError("Failed to fetch");
-      return Response.json({}, { headers: { ETag: '"3"' } });
-    });
-    await api.of("k3").mute("ada");
-    await api.room("k3");
-    reachable = false;
-    await assert.rejects(api.room("k3"), TypeError);
-    await assert.rejects(api.room("k4"), TypeError);
-    assert.deepEqual(sent, ['"3"', null, '"3"', null, null]);
   });
 
   test("other tags and the least recently written rooms are not kept", () => {

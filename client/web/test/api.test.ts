@@ -25,27 +25,6 @@ function api(answer: () => Response, token: string | undefined = "t.o.k"): { api
 const header = (asked: Asked | undefined, name: string) => (asked?.init.headers as Record<string, string> | undefined)?.[name];
 
 describe("api", () => {
-  test("a node of the release before is asked without what it does not know", async () => {
-    const old = (url: string, init: RequestInit = {}) => /brief|order=|q=/.test(url) || String(init.body).includes("name");
-    const asked: string[] = [];
-    const fetch = async (url: string, init: RequestInit = {}) => {
-      if (old(url, init)) return Response.json({ title: "unexpected" }, { status: 422 });
-      asked.push(`${url} ${init.body ?? ""}`);
-      return Response.json({ rooms: [] });
-    };
-    const client = new PageApi({ base: () => "http://node", token: () => undefined, fetch });
-    await client.rooms({ state: "live", search: "tide", languages: ["pt"] });
-    await client.events("k3", "", new AbortController().signal);
-    await client.of("k3").request("");
-    await client.of("k3").warn({ user: "bob", name: "Bob" }, "Hush", true);
-    assert.deepEqual(asked, [
-      "http://node/v1/rooms?state=live&limit=50 ",
-      "http://node/v1/rooms/k3/events ",
-      "http://node/v1/rooms/k3/requests {}",
-      'http://node/v1/rooms/k3/participants/bob/warn {"reason":"Hush","public":true}',
-    ]);
-  });
-
   test("commands carry the token and escape what they are given", async () => {
     const { api: client, asked } = api(() => new Response(null, { status: 204 }));
     const room = client.of("k3");

@@ -563,7 +563,7 @@ describe("feed", () => {
     assert.deepEqual(asked, ["/events ", "/k3 ", "/events ", "/events 7", "/k3 ", "/events "]);
   });
 
-  test("of who is there a node tells what changes, and one of before all of it", async () => {
+  test("presence_change updates the presence, and presence replaces it", async () => {
     const told: Presence[] = [];
     const event = (name: string, data: object) => `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`;
     const roster = [{ user: "bob", name: "Bob" }];

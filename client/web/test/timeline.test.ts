@@ -91,7 +91,7 @@ test("the playback position survives a trim and its undoing", () => {
   assert.equal(carriedOver(trimmed, whole, 15), 40);
 });
 
-test("a recording without skips, as older nodes describe it, has linear positions", () => {
+test("a recording without skips has linear positions", () => {
   const { skips: _, ...old } = whole;
   assert.deepEqual(
     placed(old, [{ at: at(40) }]).map(({ from }) => from),

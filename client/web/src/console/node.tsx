@@ -80,7 +80,7 @@ function roleOf(node: NodeView): string {
 }
 
 function Links({ node }: { node: NodeView }): JSX.Element {
-  if (node.answer === "unsupported") return <p class="soft">The node does not report its links, because it is starting or runs an older version.</p>;
+  if (node.answer === "unsupported") return <p class="soft">The node does not report its links, because it is starting.</p>;
   if (node.answer !== "ok") return <p class="soft">The node did not report its links in time.</p>;
   if (node.links.length === 0) return <p class="soft">The node has no links. It opens them when they are needed.</p>;
   return (

@@ -1,7 +1,7 @@
 import { Clock } from "./clock.ts";
 import { isPrivate } from "./place.ts";
 import { RoomApi } from "./room-api.ts";
-import { Problem, readProblem, withAdded } from "./problem.ts";
+import { Problem, readProblem } from "./problem.ts";
 import type { AudiencePolicy } from "./questions.ts";
 import type { Relay } from "./relays.ts";
 import { relaysOf } from "./relays.ts";
@@ -37,7 +37,7 @@ export type OfferFlag = "wait" | "hold" | "sent-on";
 export interface Offered {
   answer: string; // SDP
   session: string | null; // its URL
-  name: string | null; // what a microphone sends as replaces when it reconnects; older nodes send none
+  name: string | null; // what a microphone sends as replaces when it reconnects
   relays: Relay[];
 }
 
@@ -49,7 +49,7 @@ export interface Identity {
 }
 
 /** How people come in: by giving a name, by signing in, or either. */
-export type Door = Schema<"DoorBody", "visibility" | "record">;
+export type Door = Schema<"DoorBody">;
 
 /** A person as everybody may know them. */
 export type Profile = Schema<"Person">;
@@ -91,10 +91,10 @@ export interface AdmissionEdit {
 }
 
 /** A node that can be tried for a room. */
-export type Edge = Schema<"EdgeEntry", "listeners">;
+export type Edge = Omit<Schema<"EdgeEntry">, "listeners">;
 
-/** A node that stands for its region in the search for the nearest one. Older nodes send neither load nor position. */
-export type RegionEdge = Schema<"RegionEdge", "load" | "position">;
+/** A node that stands for its region in the search for the nearest one. */
+export type RegionEdge = Schema<"RegionEdge">;
 
 /** A region that a room may be kept in. */
 export type Region = Schema<"RegionEntry">;
@@ -225,7 +225,7 @@ export class Api {
   async events(room: string, lastId: string, signal: AbortSignal): Promise<Response> {
     const headers: Record<string, string> = { Accept: "text/event-stream" };
     if (lastId !== "") headers["Last-Event-ID"] = lastId;
-    return withAdded((added) => this.ask(`${roomPath(room)}/events${added ? "?brief=true" : ""}`, { headers, signal, cache: "no-store" }));
+    return this.ask(`${roomPath(room)}/events?brief=true`, { headers, signal, cache: "no-store" });
   }
 
   /** captions opens the room's caption stream. It stays open until signal aborts. */
@@ -327,15 +327,12 @@ export class Api {
   }
 
   protected async ask(path: string, init: RequestInit, base = this.#base()): Promise<Response> {
-    const send = (after?: string) =>
-      this.#fetch(this.withKey(base + path), {
-        credentials: "same-origin", // the cookie by which a guest stays the same guest
-        ...init,
-        headers: { ...(init.headers as Record<string, string> | undefined), ...this.#authorization(), ...(after && { "Rotunda-After": after }) },
-      });
     const after = (init.method ?? "GET") === "GET" ? this.#writes.after(roomOf(path)) : undefined;
-    // An older node on another origin does not allow Rotunda-After in its CORS preflight response.
-    const response = await send(after).catch((error: unknown) => (after && error instanceof TypeError ? send() : Promise.reject(error)));
+    const response = await this.#fetch(this.withKey(base + path), {
+      credentials: "same-origin", // the cookie by which a guest stays the same guest
+      ...init,
+      headers: { ...(init.headers as Record<string, string> | undefined), ...this.#authorization(), ...(after && { "Rotunda-After": after }) },
+    });
     this.clock.observe(response.headers.get("Date"));
     if (!response.ok && response.status !== 304) throw await readProblem(response);
     return response;

@@ -23,7 +23,7 @@ export function previewStep({ from, until }: Span, position: number): "play" | "
 
 /**
  * cutLength returns how much audio a cut removes. Its wall-clock times do not say that, because the recording omits long silences. The
- * result is undefined if the node has not measured the cut, as older nodes do not.
+ * result is undefined if the node has not measured the cut.
  */
 export function cutLength({ cuts }: Recorded & { cuts?: ReadonlyArray<Cut & { length: number }> }, cut: Cut): number | undefined {
   return cuts?.find(({ from, until }) => Date.parse(from) === Date.parse(cut.from) && Date.parse(until) === Date.parse(cut.until))?.length;

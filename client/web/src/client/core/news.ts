@@ -85,7 +85,7 @@ export function newsOf(before: View, after: View, change: Change | null, me: str
 }
 
 /** reasonOf is why that was done to somebody, where the change says so: nobody else, hosts aside, is told. */
-export function reasonOf(change: Change | null, type: string, user: string): string {
+function reasonOf(change: Change | null, type: string, user: string): string {
   return (change?.type === type && change.user === user && change.reason) || "";
 }
 

@@ -91,7 +91,7 @@ export interface Trace {
   home: string;
   standby?: string;
   stage: Array<{ user: string; name: string; role: string; muted: boolean; live: boolean; node?: string; language?: string; bot?: boolean }> | null;
-  /** The number that the room shows. Older nodes omit it. */
+  /** The number that the room shows, if the node knows it. */
   listeners?: number;
   channels?: Array<{ language: string; interpreters: string[]; listeners: number }>;
   nodes: TraceNode[] | null;

@@ -1,7 +1,6 @@
 import type { Listing, OwnProfile, OwnReport, Profile, Region, RoomDetails, Summary } from "./api.ts";
 import { Api, roomPath, timeoutMs } from "./api.ts";
 import type { Page } from "./listing.ts";
-import { withAdded } from "./problem.ts";
 import type { View } from "./view.ts";
 import { asView } from "./view.ts";
 
@@ -39,13 +38,10 @@ export class PageApi extends Api {
   /** rooms returns one page of rooms, or null if the known page is unchanged. */
   async rooms({ state, filter = [], tag = "", search = "", languages, limit = 50, cursor = "", known = "" }: Listing): Promise<Page | null> {
     const headers: Record<string, string> = known === "" ? {} : { "If-None-Match": known };
-    const response = await withAdded((added) => {
-      const query = new URLSearchParams([...(state ? [["state", state]] : []), ["limit", String(limit)], ...filter]);
-      if (!added) query.delete("onStage");
-      const more = added ? { q: search, ...(languages ? { order: "suggested", languages: languages.join(",") } : {}) } : {};
-      for (const [name, value] of Object.entries({ tag, cursor, ...more })) if (value !== "") query.set(name, value);
-      return this.ask(`/v1/rooms?${query}`, { headers, signal: AbortSignal.timeout(timeoutMs), cache: "no-store" });
-    });
+    const query = new URLSearchParams([...(state ? [["state", state]] : []), ["limit", String(limit)], ...filter]);
+    const order = languages ? { order: "suggested", languages: languages.join(",") } : {};
+    for (const [name, value] of Object.entries({ tag, cursor, q: search, ...order })) if (value !== "") query.set(name, value);
+    const response = await this.ask(`/v1/rooms?${query}`, { headers, signal: AbortSignal.timeout(timeoutMs), cache: "no-store" });
     if (response.status === 304) return null;
     const body = (await response.json()) as { rooms?: Summary[] | null; total?: number; nextCursor?: string };
     const rooms = body.rooms ?? [];

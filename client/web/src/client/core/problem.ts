@@ -72,16 +72,6 @@ export function unavailable(error: unknown): boolean {
   return error instanceof Problem && error.status === 503;
 }
 
-/** withAdded asks a node with what this release added, and one of the release before, which refuses what it does not know, without it. */
-export async function withAdded<T>(ask: (added: boolean) => Promise<T>): Promise<T> {
-  try {
-    return await ask(true);
-  } catch (error) {
-    if (!(error instanceof Problem) || error.status !== 422) throw error;
-    return ask(false);
-  }
-}
-
 /** inTurn asks again, as often as it takes, where a node has no place for one more at the moment. waits is called each time. */
 export async function inTurn<T>(ask: () => Promise<T>, waits: () => void): Promise<T> {
   for (;;) {

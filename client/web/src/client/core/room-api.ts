@@ -1,6 +1,6 @@
 import type { Excerpt } from "./excerpt.ts";
 import type { AdmissionEdit, RoomDetails } from "./api.ts";
-import { Problem, withAdded } from "./problem.ts";
+import { Problem } from "./problem.ts";
 import type { Recorded, RecordingEdit } from "./recorded.ts";
 import type { Role } from "./view.ts";
 
@@ -99,9 +99,9 @@ export class RoomApi {
   refresh = (): Promise<void> => this.#do("POST", "/refresh");
 
   /** request asks to speak; note says what about, "" nothing. */
-  request = (note: string): Promise<void> => withAdded((added) => this.#do("POST", `/requests${added ? "?brief=true" : ""}`, note === "" ? {} : { note }));
+  request = (note: string): Promise<void> => this.#do("POST", "/requests?brief=true", note === "" ? {} : { note });
 
-  withdraw = (): Promise<void> => withAdded((added) => this.#do("DELETE", `/requests${added ? "?brief=true" : ""}`));
+  withdraw = (): Promise<void> => this.#do("DELETE", "/requests?brief=true");
   approve = (user: string): Promise<void> => this.#do("POST", `/requests/${encodeURIComponent(user)}/approve`);
   deny = (user: string, reason = ""): Promise<void> => this.#do("POST", `/requests/${encodeURIComponent(user)}/deny`, because(reason));
 
@@ -128,9 +128,10 @@ export class RoomApi {
   /** unmute opens one's own microphone; nobody can open another's. */
   unmute = (self: string): Promise<void> => this.#do("DELETE", `${person(self)}/mute`);
   /** warn and remove say what the person is called: the room knows no listeners' names. */
-  warn = ({ user, name }: Named, reason: string, everybody: boolean): Promise<void> => withAdded((added) => this.#do("POST", `${person(user)}/warn`, { reason, public: everybody, ...(added ? { name } : {}) }));
+  warn = ({ user, name }: Named, reason: string, everybody: boolean): Promise<void> =>
+    this.#do("POST", `${person(user)}/warn`, { reason, public: everybody, name });
   remove = ({ user, name }: Named, how: { ban: boolean; everywhere: boolean; reason: string }): Promise<void> =>
-    withAdded((added) => this.#do("DELETE", person(user), { ban: how.ban, everywhere: how.everywhere, ...(added ? { name } : {}), ...because(how.reason) }));
+    this.#do("DELETE", person(user), { ban: how.ban, everywhere: how.everywhere, name, ...because(how.reason) });
   /** unban lets somebody in again. */
   unban = (user: string): Promise<void> => this.#do("DELETE", `/bans/${encodeURIComponent(user)}`);
 

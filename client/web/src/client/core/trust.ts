@@ -157,13 +157,9 @@ export class Trust {
 
   async #askCores(room: string, token: string, node: string): Promise<Response | undefined> {
     const init = { method: "POST", headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" } };
+    const body = JSON.stringify({ room, node, scope: "media" });
     for (const core of this.#cores) {
-      const ask = (scope?: string) =>
-        this.#fetch(`${core}/v1/room-tokens`, { ...init, body: JSON.stringify({ room, node, scope }), signal: AbortSignal.timeout(exchangeMs) }).catch(
-          () => undefined,
-        );
-      let response = await ask("media");
-      if (response?.status === 422) response = await ask(); // release 0.4.0 has no scopes
+      const response = await this.#fetch(`${core}/v1/room-tokens`, { ...init, body, signal: AbortSignal.timeout(exchangeMs) }).catch(() => undefined);
       if (response?.status === 401 || response?.status === 403) return response;
       if (!response?.ok) continue;
       const { cores, token: issued = "", expiresIn = 60, renewed } = (await response.json()) as Schema<"RoomTokenBody">;

@@ -145,14 +145,14 @@ export interface View {
   series?: string; // shared by all occurrences of a recurring room
   seriesRecorded?: boolean; // later occurrences are created with recording on
   queue?: Waiting;
-  place?: number; // the reader's own place in the queue; a node of before says nothing of it, and lists all requests
+  place?: number; // the reader's own place in the queue
   rulesVersion?: number;
   locked?: boolean;
   raid?: { since: string }; // set while raid protection is on; requests are then closed, whatever the policy says
   heldUntil?: string | null;
   rotation?: Rotation;
   refreshed?: { at: string; joined: number };
-  visibility?: Visibility; // older nodes have only public rooms
+  visibility?: Visibility;
   admission?: { signedIn: boolean; members: string[]; link: string }; // of a private room, for its host and co-hosts; link is the hash of the key
   speakerLink?: { by: string; at: string } | null;
   revoked?: Partial<Record<LinkKind, { user: string; name?: string; at: string }>>; // links whose creator lost their role, until they are replaced; only for the host and co-hosts
@@ -172,7 +172,7 @@ export interface View {
   handoffRequests?: Record<string, HandoffRequest>; // by user; only for the host and co-hosts
   attendance?: { owner: string; ready: boolean }; // set if the room keeps track of which signed-in users listen; tell them so
   totals?: { attended: number; spoke: number; reacted: number }; // distinct users; for the host, after the end
-  audience?: Heads[]; // for the host, once the room is over; older nodes have none
+  audience?: Heads[]; // for the host, once the room is over
   recording?: {
     on: boolean; since: string; agreed: string[]; cut?: boolean; access?: "public" | "private"; owner?: string; ownerName?: string;
     suspended?: boolean; title?: string; description?: string; cuts?: Array<{ from: string; until: string }>;

@@ -279,7 +279,7 @@ export class Player {
       this.#failing = undefined;
       if (joining) {
         if (!(await Promise.race([joining.then(() => true), ended(peer, signal)]))) return;
-        // If start fails, reconnect without hold. That reports the reason, and works on older nodes that lack the route.
+        // If start fails, reconnect without hold. That reports the reason.
         if (!(await api.start(session ?? "", signal).then(() => true, () => false))) return;
       }
       const tracks = receivers.map(({ track }) => track);

@@ -20,7 +20,7 @@ export class PushApi {
     try {
       return (await this.#api.request<{ key: string }>("GET", "/v1/push/key")).key;
     } catch (error) {
-      if (error instanceof Problem && (error.slug === "push-off" || error.status === 404)) return null; // an older node has no such route
+      if (error instanceof Problem && error.slug === "push-off") return null;
       throw error;
     }
   }

@@ -67,7 +67,7 @@ export function feed(options: {
       options.renewed?.((JSON.parse(data) as { token: string }).token);
       return;
     }
-    if (type === "presence" || type === "presence_change") { // a node of before sends it whole each time
+    if (type === "presence" || type === "presence_change") {
       people = { ...(type === "presence" ? {} : people), ...(JSON.parse(data) as object) };
       options.presence?.(presenceOf(people));
       return;
@@ -115,7 +115,7 @@ export function feed(options: {
       const decoder = new TextDecoder();
       const parser = new EventParser();
       parser.lastId = lastId;
-      people = {}; // the first presence event is complete, and an older node would not clear the newer fields
+      people = {}; // the first presence event is complete
       opened();
       for (;;) {
         const { done, value } = await bytes.read();

@@ -1,7 +1,6 @@
 import type { Api, RegionEdge } from "../core/api.ts";
 import type { Hint, MeshNode, Probe } from "../core/nearest.ts";
 import { hintAgeMaxMs, noise, Policy, Search, timeoutMs } from "../core/nearest.ts";
-import { Problem } from "../core/problem.ts";
 import type { Route } from "../core/route.ts";
 import { sleep } from "./sleep.ts";
 
@@ -98,8 +97,8 @@ export class Finder {
     const { self, edges } = await this.#list();
     const nodes = edges.map(nodeOf).filter((node) => policy.allows(performance.now(), node.base));
     // Under the mesh's public name, each request may reach another node, so the client moves to a node's own name even if none is nearer.
-    const own = self?.shared && policy.allows(performance.now(), nodeOf(self).base) ? nodeOf(self).base : base;
-    const search = new Search({ region: "", ...(self && nodeOf(self)), base: own }, nodes, first ? loadHint(route.own) : undefined);
+    const own = self.shared && policy.allows(performance.now(), nodeOf(self).base) ? nodeOf(self).base : base;
+    const search = new Search({ ...nodeOf(self), base: own }, nodes, first ? loadHint(route.own) : undefined);
     const running = new Set<Promise<unknown>>();
     for (;;) {
       await this.#idle(signal);
@@ -121,12 +120,9 @@ export class Finder {
     if (!result.unsure && nodes.length === edges.length) saveHint(route.own, { region: result.node.region, rtt: result.rtt });
   }
 
-  async #list(): Promise<{ self?: RegionEdge; edges: RegionEdge[] }> {
+  async #list(): Promise<{ self: RegionEdge; edges: RegionEdge[] }> {
     const { api, room, listed } = this.#options;
-    const list = await api.regionEdges(room).catch(async (error: unknown) => {
-      if (!(error instanceof Problem) || error.slug !== "not-found") throw error;
-      return { edges: await api.edges(room) }; // an older node lists only its neighbours
-    });
+    const list = await api.regionEdges(room);
     listed(list.edges);
     return list;
   }

@@ -243,8 +243,7 @@ export class Reporter {
     } catch (error) {
       const { status } = error as { status?: number }; // this module is bundled separately, so it cannot use instanceof
       [this.#failed, this.#unanswered] = [true, status === undefined];
-      const unsupported = status === 404 && resource === ""; // older nodes lack the route; for a session, 404 can also mean that it has ended
-      this.#dueAt = performance.now() + (status === undefined ? retryMs : unsupported ? shareLifeMs : everyMs);
+      this.#dueAt = performance.now() + (status === undefined ? retryMs : everyMs);
     }
   }
 

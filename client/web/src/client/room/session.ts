@@ -2,7 +2,7 @@ import type { CaptionOptions, CaptionState } from "../core/captions.ts";
 import { interprets, matchLanguage } from "../core/interpretation.ts";
 import type { Line, Phase } from "../core/line.ts";
 import { phaseOf } from "../core/line.ts";
-import { newsOf, reasonOf } from "../core/news.ts";
+import { newsOf } from "../core/news.ts";
 import type { Presence } from "../core/presence.ts";
 import { nobody } from "../core/presence.ts";
 import { Problem } from "../core/problem.ts";
@@ -357,8 +357,7 @@ export class Session implements SessionContext {
     const removal = me === undefined ? undefined : view.removed[me];
     if (removal && (removal.ban || (this.shown.value.joined && removal.at !== this.#joinedRemoval))) {
       this.leave();
-      // Older nodes send the reason only in the removal event, not in the room's state.
-      this.shown.set({ gone: removal.ban ? "banned" : "removed", goneReason: removal.reason ?? reasonOf(change, "removed", me ?? "") });
+      this.shown.set({ gone: removal.ban ? "banned" : "removed", goneReason: removal.reason ?? "" });
       this.#feed.stop(); // an open feed would keep the user in the list of listeners
       return;
     }

@@ -12,7 +12,7 @@ export function QualityField({ session, view }: StatusProps): JSX.Element | null
   const door = useStore(useApp().state, (state) => state.door);
   const [, run] = useBusy();
   const [chosen, choose] = useState<AudioQuality>(); // shown while it is being saved
-  const allowed = qualities.slice(0, qualities.indexOf(door?.qualityMax ?? "economy") + 1); // older nodes name no ceiling
+  const allowed = qualities.slice(0, qualities.indexOf(door?.qualityMax ?? "economy") + 1);
   if (allowed.length < 2) return null;
   const wanted = chosen ?? view.policy?.quality ?? door?.quality ?? "standard";
   const save = async (quality: AudioQuality) => {

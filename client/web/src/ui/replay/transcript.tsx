@@ -52,7 +52,7 @@ function useTranscript({ session, view, recorded }: Props, wanted: string): { tr
         const own = (tag = "") => tag.split("-")[0] === preferred;
         loaded = wanted === "" && !own(first.lang) && first.languages.some(own) ? await get(preferred) : first;
       } catch (error) {
-        failure = !missing(error); // older nodes have no transcripts
+        failure = !missing(error); // a recording need not have a transcript
       }
       if (!live) return;
       setTranscript((old) => (JSON.stringify(old) === JSON.stringify(loaded) ? old : loaded)); // rendering all lines again is slow

@@ -1,6 +1,5 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { withAdded } from "../../client/core/problem.ts";
 import { updateSentReports } from "../../client/room/reports.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
@@ -60,7 +59,7 @@ export function ReportForm({ title, subject, lead = text.report.lead, report, cl
     if (!reason) return;
     const send = async (): Promise<void> => {
       const body = { reason: reasons[reason], ...(note.trim() && { note: note.trim() }) };
-      const { id, room } = await withAdded((added) => report(added && reason === "danger" ? { ...body, danger: true } : body));
+      const { id, room } = await report(reason === "danger" ? { ...body, danger: true } : body);
       if (app.identityIn(room)) updateSentReports((all) => [...all, { id, room, at: Date.now() }]); // an anonymous report gets no answer
     };
     void run(send).then((done) => {
