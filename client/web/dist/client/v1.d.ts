@@ -953,12 +953,12 @@ export interface Recorded {
     access: Access;
     cut: boolean;
     chapters: Chapter[];
-    /** All chapters, including those outside the trim. Only the owner receives them, and older nodes do not send them. */
+    /** All chapters, including those outside the trim. Only the owner receives them. */
     allChapters?: ChapterName[];
     pauses: Span[];
     /**
      * The silences and cuts that were removed, in file order. Each entry means that `length` seconds were removed at position
-     * `at`. Older nodes do not send this field.
+     * `at`.
      */
     skips?: {
         at: number;

@@ -1,1 +1,0 @@
-import"./chunk-QSZSMYP4.js";

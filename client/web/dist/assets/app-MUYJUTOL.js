@@ -1,0 +1,1 @@
+import"./chunk-YI6TCKRN.js";

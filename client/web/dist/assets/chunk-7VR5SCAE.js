@@ -1,1 +1,0 @@
-import{Qa as n}from"./chunk-QSZSMYP4.js";function i({icon:o,label:e,disabled:t=!1,onClick:l}){return n("button",{type:"button",class:"plain",disabled:t,onClick:l,children:[o,e]})}export{i as a};

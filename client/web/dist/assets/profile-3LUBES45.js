@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-NHBSI5SG.js";import"./chunk-VDRB4YCJ.js";import"./chunk-LFE2VMLY.js";import"./chunk-OWGHNUNW.js";import"./chunk-WDHWOEGG.js";import"./chunk-PBQF56CP.js";import"./chunk-XHHTUARP.js";import"./chunk-5H3XC5PZ.js";import"./chunk-H4HIF7UY.js";import"./chunk-QSZSMYP4.js";export{a as ProfileSheet};
