@@ -172,7 +172,7 @@ func (n *Node) openLogAdmin(s *services) *logadmin.Admin {
 func (n *Node) LogMembers(ctx context.Context) (all []feature.LogMember) {
 	if s := n.services.Load(); s != nil && s.logAdmin != nil && !s.logClosed.Load() {
 		for _, m := range s.logAdmin.Members(ctx) {
-			all = append(all, feature.LogMember{Name: m.Name, Peer: m.Peer, Learner: m.Learner, Answers: *m.Answers, Leader: *m.Leader, Bytes: m.Bytes})
+			all = append(all, feature.LogMember{Name: m.Name, Peer: m.Peer, Learner: m.Learner, Answers: m.Answers, Leader: m.Leader, Bytes: m.Bytes})
 		}
 	}
 	return all

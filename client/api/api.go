@@ -83,8 +83,7 @@ func (c *Client) Edges(ctx context.Context, id rotunda.RoomID) (edges []Edge, er
 	return body.Edges, err
 }
 
-// RegionEdges returns the responding node and one node for each region that may serve a room. For an older node it
-// falls back to Edges, which lists only that node's neighbours.
+// RegionEdges returns the responding node and one node for each region that may serve a room.
 func (c *Client) RegionEdges(ctx context.Context, id rotunda.RoomID) (self Edge, edges []Edge, err error) {
 	var body struct {
 		Self  Edge
@@ -92,9 +91,6 @@ func (c *Client) RegionEdges(ctx context.Context, id rotunda.RoomID) (self Edge,
 	}
 	err = c.Call(ctx, http.MethodGet, "/v1/edges/regions?room="+url.QueryEscape(string(id)), nil, &body)
 	c.trust.prepare(ctx, c.Base, id, body.Edges)
-	if HasStatus(err, http.StatusNotFound) {
-		body.Edges, err = c.Edges(ctx, id)
-	}
 	return body.Self, body.Edges, err
 }
 

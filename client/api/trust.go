@@ -153,7 +153,7 @@ func (t *trust) exchange(ctx context.Context, id rotunda.RoomID, node string) (r
 	cores := t.cores
 	t.mu.Unlock()
 	for _, core := range cores {
-		if refusal, err = t.exchangeAt(ctx, core, id, node, `,"scope":"media"`); err == nil || ctx.Err() != nil {
+		if refusal, err = t.exchangeAt(ctx, core, id, node); err == nil || ctx.Err() != nil {
 			break
 		}
 	}
@@ -163,11 +163,12 @@ func (t *trust) exchange(ctx context.Context, id rotunda.RoomID, node string) (r
 	return refusal, nil
 }
 
-func (t *trust) exchangeAt(ctx context.Context, core string, id rotunda.RoomID, node, scope string) (refusal *http.Response, err error) {
+func (t *trust) exchangeAt(ctx context.Context, core string, id rotunda.RoomID, node string) (refusal *http.Response, err error) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
 	token := *t.bearer.token.Load()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, core+"/v1/room-tokens", strings.NewReader(fmt.Sprintf(`{"room":%q,"node":%q%s}`, id, node, scope)))
+	request := fmt.Sprintf(`{"room":%q,"node":%q,"scope":"media"}`, id, node)
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, core+"/v1/room-tokens", strings.NewReader(request))
 	if err != nil {
 		return nil, err
 	}
@@ -181,8 +182,6 @@ func (t *trust) exchangeAt(ctx context.Context, core string, id rotunda.RoomID, 
 	switch {
 	case err != nil:
 		return nil, err
-	case res.StatusCode == http.StatusUnprocessableEntity && scope != "": // a node of an older release has no scopes
-		return t.exchangeAt(ctx, core, id, node, "")
 	case res.StatusCode == http.StatusNotFound: // the node issues no room tokens
 		body = []byte("{}")
 	case res.StatusCode == http.StatusUnauthorized, res.StatusCode == http.StatusForbidden:

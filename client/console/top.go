@@ -159,7 +159,7 @@ func (t *Top) addTraces(nodes map[rotunda.NodeID]*NodeRow, traces []trace.Room) 
 				raise(&n.Lost, s.Lost())
 			}
 		}
-		r.Listeners = cmp.Or(room.Listeners, &listeners) // older nodes count only sessions
+		r.Listeners = cmp.Or(room.Listeners, &listeners) // count sessions if the node does not know the room's count
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -78,15 +77,12 @@ func (m Mesh) checkExpiry(ctx context.Context, before, changes config.Values) er
 	if old.Retention() == next.Retention() {
 		return nil
 	}
-	switch loss, err := call(ctx, m, admin.PreviewExpiry, next.Retention()); {
-	case admin.HasStatus(err, http.StatusNotFound):
-		m.printf("This node runs an earlier release. It cannot say what this change expires, and deletes that without a grace period.")
-	case err != nil || loss.None():
+	loss, err := call(ctx, m, admin.PreviewExpiry, next.Retention())
+	if err != nil || loss.None() {
 		return err
-	default:
-		m.printf("This change expires %s. Recordings are hidden at the next restart, and the expired data is deleted a day later. "+
-			"Until then, `rotunda config undo` and a restart bring it back.", loss)
 	}
+	m.printf("This change expires %s. Recordings are hidden at the next restart, and the expired data is deleted a day later. "+
+		"Until then, `rotunda config undo` and a restart bring it back.", loss)
 	if !m.AcceptLoss {
 		return errors.New("nothing has changed: repeat the command with --yes to accept that")
 	}
@@ -135,7 +131,7 @@ func (n Node) Describe(o settings.Overview) string {
 	case s.Mode == settings.Files:
 		return "configured by its own files"
 	case s.Mode == settings.Older:
-		return "is starting, or runs an earlier release and copies its inviter"
+		return "is starting"
 	case s.Time.Before(o.Time) || s.Mode == "":
 		return strings.TrimSuffix("behind: "+s.Error, ": ")
 	}

@@ -59,7 +59,7 @@ func (m Mesh) acquire(ctx context.Context, lock settings.Lock) error {
 	var announced string
 	for end := time.Now().Add(retryFor); ; {
 		switch _, err := send(ctx, m, admin.Lock, lock); {
-		case err == nil, admin.HasStatus(err, http.StatusNotFound): // an earlier release has no lock
+		case err == nil:
 			return nil
 		case admin.HasStatus(err, http.StatusConflict):
 			if end = time.Now().Add(stepTimeout); announced != err.Error() { // that command may restart this node

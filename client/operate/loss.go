@@ -20,7 +20,7 @@ type holdings struct {
 }
 
 func (m Mesh) holdings(ctx context.Context) (h holdings, err error) {
-	if h.Holdings, err = call(ctx, m, admin.NodeHoldings, admin.None{}); err == nil || admin.HasStatus(err, http.StatusNotFound) { // an earlier release lacks it
+	if h.Holdings, err = call(ctx, m, admin.NodeHoldings, admin.None{}); err == nil {
 		h.Recordings, err = call(ctx, m, admin.Recordings, admin.None{})
 	}
 	if err != nil && !admin.HasStatus(err, http.StatusNotFound) {

@@ -74,11 +74,8 @@ func poll(ctx context.Context, timeout time.Duration, pending func() string) err
 }
 
 // Stored returns the node's copy of the settings. It does not need the control log.
-func (m Mesh) Stored(ctx context.Context) (o settings.Overview, err error) {
-	if o, err = call(ctx, m, admin.Settings, admin.None{}); admin.HasStatus(err, http.StatusNotFound) {
-		err = fmt.Errorf("it runs an earlier release, so upgrade and restart it first: %w", err)
-	}
-	return o, err
+func (m Mesh) Stored(ctx context.Context) (settings.Overview, error) {
+	return call(ctx, m, admin.Settings, admin.None{})
 }
 
 // Newest returns the settings in the control log.

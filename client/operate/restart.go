@@ -103,7 +103,7 @@ func (m Mesh) restart(ctx context.Context, n Node) error {
 			return err.Error()
 		} else if before.Mode == settings.Older {
 			waiting("finish starting")
-			return "it is starting, or runs an earlier release that must be restarted on its machine"
+			return "it is starting"
 		}
 		return ""
 	})

@@ -84,7 +84,7 @@ func checkRotatable(nodes []Node, r *settings.Rotation) (err error) {
 			why = "is not running, and would still trust the compromised node: start it or remove it"
 		case !n.State.Up():
 		case n.Settings.Mode == settings.Older:
-			why = "runs an earlier release: upgrade it"
+			why = "is starting: wait until it is ready"
 		case n.Settings.Mode == settings.Files:
 			why = "is configured by its own files, and would not get the new key: replace it with an invited node"
 		case len(own) > 0:

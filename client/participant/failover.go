@@ -25,7 +25,7 @@ const (
 	queryTimeout = 500 * time.Millisecond
 	// sessionRoundTrips is the least number of round trips to open a session: one each for HTTP and ICE, and two for DTLS.
 	sessionRoundTrips = 4
-	// respondsMax is the longest silence of a working session. Older nodes send a speaker one report per second.
+	// respondsMax is the longest silence of a working session. It covers the second between two reports.
 	respondsMax = 1200 * time.Millisecond
 	// A client reconnects without a delay after promptLosses sessions in a row that lasted less than stableAfter.
 	promptLosses, stableAfter = 2, 5 * time.Second
@@ -49,7 +49,7 @@ type monitor struct {
 }
 
 // keepaliveChecksMin is how many checks per second must see new data to conclude that a node sends keepalives. Such a
-// node sends seven per second. Nodes of the previous release send a speaker only one report per second.
+// node sends seven per second.
 const keepaliveChecksMin = 4
 
 func newMonitor(s receiver) *monitor {

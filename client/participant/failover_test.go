@@ -53,7 +53,7 @@ type counted struct {
 func (c *counted) Came() uint64          { return c.bytes }
 func (c *counted) Done() <-chan struct{} { return c.done }
 
-// A monitor distinguishes a node that sends keepalives from an older one, which sends a speaker one report per second.
+// A monitor distinguishes keepalives from reports, which arrive once per second.
 func TestMonitor(t *testing.T) {
 	for _, c := range []struct {
 		name  string

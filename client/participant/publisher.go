@@ -240,7 +240,7 @@ func (v *publisher) awaitChange(ctx context.Context, at *api.Client, mon *monito
 			case mon.poll(now) != liveness.Silent:
 			case mon.keepalives:
 				return silent, "the node stopped sending"
-			case !alive(ctx, at) && ctx.Err() == nil: // no keepalives were seen (a new session or an older node), so ask the node directly
+			case !alive(ctx, at) && ctx.Err() == nil: // a new session has seen no keepalives yet, so ask the node directly
 				return lost, "the node does not answer"
 			}
 		}

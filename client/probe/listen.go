@@ -36,7 +36,7 @@ func (p *Probe) checkRegion(ctx context.Context, at api.Edge) error {
 	ctx, cancel := context.WithTimeout(ctx, p.cfg.requestTimeout())
 	defer cancel()
 	self, _, err := anonymous(at.URL).RegionEdges(ctx, "")
-	if err == nil && self.Region != "" && self.Region != at.Region { // older nodes do not report their region
+	if err == nil && self.Region != at.Region {
 		return fmt.Errorf("%s is answered by %s in %s", at.URL, self.Node, self.Region)
 	}
 	return err

@@ -112,7 +112,7 @@ func DialPublisher(ctx context.Context, cfg ClientConfig) (*Publisher, error) {
 	return p, nil
 }
 
-// Name returns what a session that replaces this one sends as the parameter replaces. It is empty at older nodes.
+// Name returns what a session that replaces this one sends as the parameter replaces.
 func (p *Publisher) Name() string { return p.name }
 
 // resend retransmits the packets that a NACK requests (RFC 4585 §6.2.1), if they are still stored.

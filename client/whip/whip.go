@@ -89,7 +89,7 @@ type Opened struct {
 	Resource string // URL of the session
 	Endpoint string // URL of the endpoint that answered, after redirects
 	Answer   string // SDP
-	Name     string // what a publisher sends as the parameter replaces when it reconnects; empty at older nodes
+	Name     string // what a publisher sends as the parameter replaces when it reconnects
 }
 
 // Open posts an offer. It follows temporary redirects to other nodes. A refusal is an *Error.

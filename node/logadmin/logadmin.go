@@ -52,8 +52,8 @@ type Member struct {
 	Name    string `json:"name"`
 	Peer    string `json:"peer"`
 	Learner bool   `json:"learner"`
-	Answers *bool  `json:"answers,omitempty"` // nil in the response of an older node
-	Leader  *bool  `json:"leader,omitempty"`  // likewise
+	Answers bool   `json:"answers"`
+	Leader  bool   `json:"leader"`
 	Bytes   int64  `json:"bytes,omitempty"`
 }
 
@@ -61,7 +61,7 @@ type Member struct {
 func (a *Admin) Members(ctx context.Context) []Member {
 	members := []Member{}
 	for _, m := range a.Log.Status(ctx, a.Config) {
-		members = append(members, Member{Name: m.Name, Peer: m.Peer, Learner: m.Learner, Answers: &m.Answers, Leader: &m.Leader, Bytes: m.Bytes})
+		members = append(members, Member{Name: m.Name, Peer: m.Peer, Learner: m.Learner, Answers: m.Answers, Leader: m.Leader, Bytes: m.Bytes})
 	}
 	return members
 }

@@ -27,7 +27,7 @@ const (
 	Copying   Mode = "copying"   // its inviter
 	First     Mode = "first"     // its generated files, which are about to become the first version
 	Files     Mode = "files"     // the operator
-	Older     Mode = "older"     // unknown, because it runs an earlier release or is starting
+	Older     Mode = "older"     // unknown, because it is starting
 )
 
 // Status describes a node's use of the settings.

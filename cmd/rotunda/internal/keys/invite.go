@@ -139,8 +139,8 @@ func newInviteList(t *cli.Terminal) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			links, err := cli.Get(c.Context(), addr, admin.HostLinks) // earlier releases do not have the route
-			if err != nil && !admin.HasStatus(err, http.StatusNotFound) {
+			links, err := cli.Get(c.Context(), addr, admin.HostLinks)
+			if err != nil {
 				return err
 			}
 			all, rows := []any{}, [][]string{joinTokenHeader()}

@@ -155,7 +155,7 @@ func warnOfLogOutage(ctx context.Context, t *cli.Terminal, o drainOptions) {
 	}
 	drained := func(m logadmin.Member) bool { return m.Name == string(o.node) }
 	voters := slices.DeleteFunc(members, func(m logadmin.Member) bool { return m.Learner })
-	stay := slices.DeleteFunc(slices.Clone(voters), func(m logadmin.Member) bool { return drained(m) || m.Answers != nil && !*m.Answers })
+	stay := slices.DeleteFunc(slices.Clone(voters), func(m logadmin.Member) bool { return drained(m) || !m.Answers })
 	if len(voters) > 1 && len(stay) <= len(voters)/2 && slices.ContainsFunc(voters, drained) {
 		fmt.Fprintf(t.Err, "warning: the control log stops with %s, because only %d of its %d nodes remain. Ctrl-C cancels the drain.\n",
 			o.node, len(stay), len(voters))

@@ -97,7 +97,7 @@ func readinessOf(ctx context.Context, addr string) (admin.Readiness, error) {
 	return ready, err
 }
 
-// reportsOf returns the problems of the nodes that answer. An edge, a starting node and an earlier release know only their own.
+// reportsOf returns the problems of the nodes that answer. An edge and a starting node know only their own.
 func reportsOf(ctx context.Context, addr string) console.Reports {
 	ctx, cancel := context.WithTimeout(ctx, 2*healthWithin)
 	defer cancel()

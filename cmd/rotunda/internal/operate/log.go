@@ -293,27 +293,19 @@ while a majority of the voting members is running and has elected a leader. The 
 }
 
 func printLogMembers(t *cli.Terminal, members []logadmin.Member) error {
-	yesNo := func(b *bool) string {
-		switch {
-		case b == nil:
-			return "-"
-		case *b:
-			return "yes"
-		}
-		return "no"
-	}
+	yesNo := map[bool]string{true: "yes", false: "no"}
 	rows := [][]string{{"NODE", "PEER", "STATE", "ANSWERS", "LEADER"}}
 	voters, answering, leaderless := 0, 0, true
 	for _, m := range members {
 		state := "catching up"
 		if !m.Learner {
 			state, voters = "voting", voters+1
-			if yesNo(m.Answers) == "yes" {
+			if m.Answers {
 				answering++
 			}
 		}
-		leaderless = leaderless && yesNo(m.Leader) == "no"
-		rows = append(rows, []string{cmp.Or(m.Name, "-"), cmp.Or(m.Peer, "-"), state, yesNo(m.Answers), yesNo(m.Leader)})
+		leaderless = leaderless && !m.Leader
+		rows = append(rows, []string{cmp.Or(m.Name, "-"), cmp.Or(m.Peer, "-"), state, yesNo[m.Answers], yesNo[m.Leader]})
 	}
 	err := t.PrintTable(rows)
 	if leaderless && answering <= voters/2 {
