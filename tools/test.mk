@@ -180,7 +180,7 @@ DEPLOY_LONG := ^Test(WindowsArchive|Reproducible|Readme|AMeshGrows|SecondDay|Inv
 # Checks the systemd unit, the container file, the compose file and the Helm chart.
 # systemd-analyze only warns about unknown keys, so any output fails the check, except for two keys that are newer than
 # Debian's systemd. /bin/true stands in for the binary, which need not be installed.
-test-deploy: $(WEB_CHECKED) $(if $(ROTUNDA_THOROUGH),bin/rotunda-e121b5f5 bin/rotunda-ebadb863) packages bin/image/usr/bin/ffmpeg
+test-deploy: $(WEB_CHECKED) $(if $(ROTUNDA_THOROUGH),bin/rotunda-e121b5f5 bin/rotunda-ebadb863 bin/rotunda-fc44fb05) packages bin/image/usr/bin/ffmpeg
 	@d=$$(mktemp -d); sed 's|/usr/local/bin/rotunda|/bin/true|' deploy/systemd/rotunda.service >$$d/rotunda.service; \
 	  said=$$(systemd-analyze verify --man=no $$d/rotunda.service 2>&1 | grep -vE "Unknown key( name)? 'Restart(Steps|MaxDelaySec)'"); rm -r $$d; test -z "$$said" || { echo "$$said"; exit 1; }
 	@systemd-analyze security --offline=true --threshold=20 deploy/systemd/rotunda.service 2>&1 | tail -1

@@ -106,7 +106,7 @@ func (s *site) stealAndShrink(token string) {
 	s.machines["fra-2"].waitHealthy()
 }
 
-// TestInvitedMeshUpgrades sets up a mesh with release 0.5.0, and rolls it through 0.6.0 to this version. It upgrades its first node last.
+// TestInvitedMeshUpgrades sets up a mesh with release 0.5.0, and rolls it through 0.6.0 and 0.7.0 to this version. It upgrades its first node last.
 func TestInvitedMeshUpgrades(t *testing.T) {
 	if !runIsolated(t) {
 		return
@@ -117,12 +117,12 @@ func TestInvitedMeshUpgrades(t *testing.T) {
 	}
 	s, nodes := newSite(t), []string{"gru-1", "iad-1", "fra-1"}
 	for _, node := range nodes {
-		s.run(node, "for r in ebadb863 e121b5f5; do mount --bind "+bin+"/rotunda-$r /usr/local/bin/rotunda; done")
+		s.run(node, "for r in fc44fb05 ebadb863 e121b5f5; do mount --bind "+bin+"/rotunda-$r /usr/local/bin/rotunda; done")
 	}
 	s.run("fra-1", "mkdir -p /etc/rotunda; echo 'tokens: {create_rooms: everyone}' >/etc/rotunda/node.yaml; rotunda node --domain fra-1.example.org --service")
 	s.invite("fra-1", "iad-1", "--region us-east")
 	s.invite("iad-1", "gru-1", "--region sa-east --edge")
-	for _, node := range slices.Concat(nodes, nodes) {
+	for _, node := range slices.Repeat(nodes, 3) {
 		s.run(node, "umount --lazy /usr/local/bin/rotunda")
 		s.machines[node].startService()
 		s.machines[node].waitHealthy()

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"encoding/json"
 	"net/http"
 	"os"
 	"os/exec"
@@ -9,7 +10,9 @@ import (
 	"syscall"
 	"testing"
 
+	"rotunda"
 	"rotunda/internal/timing"
+	"rotunda/node/membership"
 	"rotunda/tools/e2e"
 )
 
@@ -39,8 +42,55 @@ func releaseBinary(t *testing.T, release string) string {
 // pass between old and new nodes, and the data that the release wrote must stay intact.
 func TestRollingUpgrade(t *testing.T) {
 	data := startRelease(t, releases[len(releases)-1])
-	rollingUpgrade(t, data.mesh)
+	rollingUpgrade(t, data.mesh, func() {})
 	data.check()
+}
+
+// TestUpgradeWithOldRecords upgrades a mesh of 0.7.0 whose last node of 0.6.0 has just failed. For ten minutes, its nodes send
+// gossip records without a rotunda.NodeInfo, and floods of kind 5, which this version does not read.
+func TestUpgradeWithOldRecords(t *testing.T) {
+	mesh, failed := e2e.StartMeshOf(t, releaseBinary(t, "ebadb863"), append(slices.Clone(e2e.Regions), "sa-east")), len(e2e.Regions)
+	get := func(node int, path string, v any) bool {
+		admin, _ := mesh.Row(t, node)
+		status, body := (&e2e.Caller{T: t, URL: "http://" + admin}).Ask("GET", path, "", "")
+		return status == http.StatusOK && json.Unmarshal(body, v) == nil
+	}
+	awaitState := func(state rotunda.MemberState) {
+		for i := range e2e.Regions {
+			e2e.Until(t, mesh.IDs[i]+" lists "+mesh.IDs[failed]+" as "+string(state), func() bool {
+				var members []rotunda.Member
+				return get(i, "/v1/members", &members) && slices.ContainsFunc(members, func(m rotunda.Member) bool {
+					return string(m.ID) == mesh.IDs[failed] && m.State == state
+				})
+			})
+		}
+	}
+	for i := range e2e.Regions {
+		mesh.Terminate(t, i)
+		mesh.RestartAs(t, i, releaseBinary(t, "fc44fb05"))
+	}
+	awaitState(rotunda.Alive)
+	mesh.Kill(t, failed)
+	awaitState(rotunda.Dead)
+
+	// A node assumes the metrics address of a peer that has sent it only old records.
+	assumed := func() bool {
+		var targets []membership.TargetGroup
+		e2e.Until(t, "an upgraded node lists its targets", func() bool { return get(1, "/v1/targets", &targets) })
+		return slices.ContainsFunc(targets, func(g membership.TargetGroup) bool {
+			return g.Labels["node"] == mesh.IDs[0] && g.Labels["__meta_rotunda_address"] == "assumed"
+		})
+	}
+	rollingUpgrade(t, mesh, func() {
+		if !assumed() {
+			t.Error("the last node of 0.7.0 does not send the old record, so the test has missed its case")
+		}
+	})
+	if assumed() {
+		t.Error("a metrics address is still unknown after the upgrade")
+	}
+	mesh.Restart(t, failed)
+	awaitState(rotunda.Alive)
 }
 
 // TestUpgradeOfOlderReleases rolls meshes of older releases through the later ones, or stops them and starts them with this version.
@@ -110,7 +160,9 @@ func TestRestoreOfEarlierReleases(t *testing.T) {
 	}
 }
 
-func rollingUpgrade(t *testing.T, mesh *e2e.Mesh) {
+// rollingUpgrade upgrades the first three nodes of a mesh. It calls beforeLast just before it upgrades node 0, which is the last one.
+func rollingUpgrade(t *testing.T, mesh *e2e.Mesh, beforeLast func()) {
+	urls := mesh.URLs[:len(e2e.Regions)]
 	ada := e2e.NewCaller(t, mesh.URLs[0], "Ada")
 	watched := newWatchedRoom(ada, "Under load")
 	room := watched.id
@@ -128,7 +180,7 @@ func rollingUpgrade(t *testing.T, mesh *e2e.Mesh) {
 		return func() { mesh.Terminate(t, node); mesh.Restart(t, node) }
 	}
 	upgradeAndCheck := func(node int) func() {
-		return func() { upgrade(node)(); watched.check(t, mesh.URLs) }
+		return func() { upgrade(node)(); watched.check(t, urls) }
 	}
 
 	listen(1, room, upgradeAndCheck(2)).WantComplete(t, "at an old node, while another is upgraded", 100)
@@ -142,7 +194,7 @@ func rollingUpgrade(t *testing.T, mesh *e2e.Mesh) {
 	other := newWatchedRoom(bob, "The other way round")
 	speak := e2e.Terminal(t, "speak", mesh.URLs[1]+"/r/"+other.id, "--token", bob.Token, "--tone", "660")
 	e2e.Until(t, "Bob speaks", func() bool { return speak.Said(`"speaking"`) })
-	listen(0, other.id, func() { other.check(t, mesh.URLs) }).WantComplete(t, "at an old node with a new home", 100)
+	listen(0, other.id, func() { other.check(t, urls) }).WantComplete(t, "at an old node with a new home", 100)
 	_ = speak.Cmd.Process.Signal(syscall.SIGINT)
 	speak.Wait(e2e.Patience)
 
@@ -163,12 +215,14 @@ func rollingUpgrade(t *testing.T, mesh *e2e.Mesh) {
 		drain(2-i%2, func() { mesh.DrainFrom(t, 2-i%2, 1+i%2) })
 	}
 
+	beforeLast()
+
 	// The old home is stopped without a drain, and the speaker reconnects to another node.
 	if h := listen(2, room, upgrade(0)); h.LongestGapMS > 3000 {
 		timing.Errorf(t, "the audio paused for %.0f ms when the old home stopped, want at most 3 s", h.LongestGapMS)
 	}
 
-	listen(1, room, func() { watched.check(t, mesh.URLs) }).WantComplete(t, "after the upgrade", 100)
+	listen(1, room, func() { watched.check(t, urls) }).WantComplete(t, "after the upgrade", 100)
 
 	// All nodes are new now, so SIGTERM drains them.
 	for i := range e2e.Regions {
