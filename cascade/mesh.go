@@ -69,7 +69,6 @@ type Mesh struct {
 	wants    map[relay.Key]*want
 	takers   map[*relay.Stream]*want                             // the same, as the path of a frame finds them
 	due      map[*want]struct{}                                  // wants that have a plan to make
-	judged   map[*want]struct{}                                  // wants of whose ways there is something to tell
 	floods   map[uint8]*flood.Core                               // by kind
 	overlays *overlays                                           // nil after the members have changed
 	heard    map[uint8]func(from rotunda.NodeID, payload []byte) // by kind of flood
@@ -92,7 +91,6 @@ func New(cfg Config) (*Mesh, error) {
 		cfg: cfg, log: cfg.Logger, metrics: cfg.Metrics, wake: make(chan struct{}, 1), core: relay.New(cfg.Self.ID),
 		peers: map[rotunda.NodeID]*peer{}, ports: map[relay.Port]*link.Link{}, pubs: map[relay.Key]*Publication{},
 		wants: map[relay.Key]*want{}, takers: map[*relay.Stream]*want{}, due: map[*want]struct{}{},
-		judged:    map[*want]struct{}{},
 		disturbed: make(chan struct{}, 1),
 		floods:    map[uint8]*flood.Core{}, heard: map[uint8]func(rotunda.NodeID, []byte){}, trees: map[relay.Key]*tree{}, planted: make(chan struct{}, 1),
 		asking: newAsking(cfg.Self.ID), confided: map[relay.Port]map[wire.Alias]rotunda.RoomID{},
@@ -218,7 +216,7 @@ func (m *Mesh) known(a netip.AddrPort) bool {
 func (m *Mesh) look() int {
 	members := m.gossip.Members()
 	changed := !slices.EqualFunc(m.members, members, func(a, b rotunda.Member) bool {
-		return a.ID == b.ID && a.State == b.State && a.Region == b.Region && a.Addresses == b.Addresses && a.Edge == b.Edge && a.Capability == b.Capability
+		return a.ID == b.ID && a.State == b.State && a.Region == b.Region && a.Addresses == b.Addresses && a.Edge == b.Edge
 	})
 	if changed {
 		m.regions.Store(new(regionsByAddress(members)))

@@ -157,8 +157,8 @@ func TestRelayCrash(t *testing.T) {
 	})
 }
 
-// Who asks is told when the last way breaks and when there is one again, and nothing in a pause.
-func TestOnPath(t *testing.T) {
+// Direct turns false soon after the origin fails, and stays true during a pause.
+func TestDirect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.add("us", 1)
@@ -166,29 +166,21 @@ func TestOnPath(t *testing.T) {
 		defer w.close()
 		w.settle(10 * time.Second)
 		h := w.listen("eu-1", program, "us-1")
-		told := make(chan bool, 8)
-		h.sub.OnPath(func(working bool) { told <- working })
 		want := func(what string, want bool, within time.Duration) {
 			t.Helper()
-			start := time.Now()
-			select {
-			case got := <-told:
-				if got != want {
-					t.Fatalf("%s: told %t, want %t", what, got, want)
+			for start := time.Now(); h.sub.Direct() != want; time.Sleep(time.Millisecond) {
+				if time.Since(start) >= within {
+					t.Fatalf("%s: Direct is not %t after %v", what, want, within)
 				}
-				t.Logf("%s: %t after %v", what, got, time.Since(start))
-			case <-time.After(within):
-				t.Fatalf("%s: told nothing in %v, want %t", what, within, want)
 			}
 		}
 		want("at once", false, time.Millisecond)
 		sp := w.speak("us-1", program)
 		want("first frame", true, 10*time.Second)
 		sp.end()
-		select {
-		case got := <-told:
-			t.Fatalf("in a pause: told %t", got)
-		case <-time.After(10 * time.Second):
+		for range 1000 {
+			time.Sleep(10 * time.Millisecond)
+			want("in a pause", true, 0)
 		}
 		w.crash("us-1")
 		want("origin crashed", false, 160*time.Millisecond) // 40 under way, 100 of silence, a tick

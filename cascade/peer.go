@@ -271,9 +271,6 @@ func (h portHandler) Frame(a wire.Alias, f *rotunda.Frame) {
 		m.forward(s, h.port, f)
 		if w := m.takers[s]; w != nil {
 			takers = w.subs
-			if !w.working {
-				m.judge(w)
-			}
 		}
 	}
 	m.mu.Unlock()
@@ -345,7 +342,4 @@ func (h portHandler) Suspect(is bool) {
 	}
 	m.do(m.core.Suspect(h.port, is))
 	m.rerank()
-	for _, w := range m.wants {
-		m.judge(w)
-	}
 }

@@ -125,7 +125,6 @@ func (m *Mesh) schedule(ctx context.Context, g *errgroup.Group) error {
 		case <-m.wake:
 		case <-timer.C:
 		}
-		m.tellPaths()
 		now := time.Now()
 		m.mu.Lock()
 		for w := range m.due {

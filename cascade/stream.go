@@ -135,13 +135,10 @@ type Subscription struct {
 	direct    atomic.Bool
 	spare     atomic.Bool
 
-	mu      sync.Mutex // held while the sink runs; guards what follows
-	closed  bool
-	onSum   func(sum []byte)
-	onAsk   func(question []byte) []byte
-	onPath  func(working bool)
-	told    bool // onPath was called
-	working bool // with this, the last time
+	mu     sync.Mutex // held while the sink runs; guards what follows
+	closed bool
+	onSum  func(sum []byte)
+	onAsk  func(question []byte) []byte
 }
 
 // want is the interest of all subscriptions of one stream on this node.
@@ -157,7 +154,6 @@ type want struct {
 	detourUntil time.Time // until then it has two paths, because a full link has dropped its frames or may do so
 	displaced   bool      // a path has failed, and the stream has not returned to it yet
 
-	working bool // a way has brought a frame and has not broken since
 }
 
 // Option changes what a subscription is.
@@ -190,7 +186,7 @@ func (m *Mesh) Subscribe(s rotunda.StreamID, origin rotunda.NodeID, sink func(*r
 		if stream == nil {
 			return nil, ErrTooMany
 		}
-		w = &want{key: sub.key, stream: stream, working: origin == m.cfg.Self.ID}
+		w = &want{key: sub.key, stream: stream}
 		m.wants[w.key], m.takers[stream] = w, w
 		m.do(actions)
 		if origin != m.cfg.Self.ID {
@@ -241,7 +237,6 @@ func (s *Subscription) Close() {
 		delete(m.wants, s.key)
 		delete(m.takers, w.stream)
 		delete(m.due, w)
-		delete(m.judged, w)
 		m.do(m.core.Unwant(s.key))
 		return
 	}
@@ -284,7 +279,6 @@ func (m *Mesh) do(actions []relay.Action) {
 			m.rerank()
 			if w := m.wants[a.Key]; w != nil {
 				m.broke(w, a, time.Now())
-				m.judge(w)
 			}
 		case relay.Wanted:
 			if p := m.pubs[a.Key]; p != nil {

@@ -332,12 +332,6 @@ func (c *Core) Suspect(p Port, is bool) []Action {
 	return c.take()
 }
 
-// Live reports whether a pull of the stream has brought a frame, has not broken since and is not suspect.
-func (c *Core) Live(s *Stream) bool {
-	live := func(u *upstream) bool { return u != nil && u.heard && !c.suspect[u.in.Port] }
-	return slices.ContainsFunc(s.ups, func(u *upstream) bool { return live(u) || live(u.old) })
-}
-
 // healthy reports whether a pull, or the one that it is to replace, may be bringing frames.
 func (c *Core) healthy(u *upstream) bool {
 	return u.in.Port != 0 && !c.suspect[u.in.Port] || u.old != nil && c.healthy(u.old)

@@ -2,7 +2,6 @@ package failover_test
 
 import (
 	"net/http"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -85,10 +84,10 @@ func TestEdgeKeepsASlowCoreAndNoticesItsRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := meshtest.Start(t, "us-east")
 		core, edge := m.Nth(0), m.AddEdge("eu-west")
-		connections := func() int { return strings.Count(edge.Logged(), "connected to a core node") }
+		connections := func() int { return edge.Logged("connected to a core node") }
 		time.Sleep(40 * time.Second)
-		if log := core.Logged() + edge.Logged(); strings.Contains(log, "level=WARN") {
-			t.Errorf("a healthy start has logged a warning:\n%s", log)
+		if n := core.Logged("level=WARN") + edge.Logged("level=WARN"); n > 0 {
+			t.Errorf("a healthy start has logged %d warnings", n)
 		}
 		thaw := m.Freeze(core)
 		time.Sleep(8 * time.Second)

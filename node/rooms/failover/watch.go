@@ -27,6 +27,7 @@ type Watch struct {
 	last    time.Time     // when the last frame arrived, or the watch began
 	lost    time.Duration // the meter's reading at that time
 	timeout time.Duration // how long the next frame may take
+	waited  time.Duration // how much of it had passed at the last check
 	direct  bool          // a link to the home works
 }
 
@@ -41,21 +42,26 @@ func (w *Watch) tick(now time.Time) { w.meter.Tick(now, 2*CheckEvery) }
 
 // Frame records the arrival of a frame. speech is whether the frame contains any speaker.
 func (w *Watch) Frame(now time.Time, speech bool) {
-	w.last, w.lost, w.timeout = now, w.meter.Lost(now), silenceMax
+	w.last, w.lost, w.timeout, w.waited = now, w.meter.Lost(now), silenceMax, 0
 	if speech {
 		w.timeout = speechMax
 	}
 }
 
-// Direct records whether the program arrives over a working link to the home.
-func (w *Watch) Direct(direct bool) { w.direct = direct }
+// Direct records whether the program arrives over a working link to the home. Once that link fails, even silence gets only speechMax.
+func (w *Watch) Direct(direct bool) {
+	if w.direct && !direct {
+		w.timeout = min(w.timeout, w.waited+speechMax)
+	}
+	w.direct = direct
+}
 
 // Stopped reports whether no frame has arrived within the timeout. Call it every CheckEvery. Time in which this process
 // was stalled does not count, because it may have unread frames.
 func (w *Watch) Stopped(now time.Time) bool {
 	w.tick(now)
-	waited := now.Sub(w.last) - (w.meter.Lost(now) - w.lost)
-	return waited > w.timeout && (!w.direct || waited > silenceMax)
+	w.waited = now.Sub(w.last) - (w.meter.Lost(now) - w.lost)
+	return w.waited > w.timeout && (!w.direct || w.waited > silenceMax)
 }
 
 const (

@@ -136,3 +136,18 @@ func TestHandoverBackoff(t *testing.T) {
 		t.Errorf("after a calm period the minimum is %v, want %v", got, tenureMin)
 	}
 }
+
+func TestHomeDiesDuringSilence(t *testing.T) {
+	const suspectAfter = 100 * time.Millisecond
+	var w Watch
+	died := time.Unix(1e9, 0)
+	w.Begin(died)
+	w.Frame(died, false)
+	var took time.Duration
+	for ; !w.Stopped(died.Add(took)); took += CheckEvery {
+		w.Direct(took < suspectAfter)
+	}
+	if want := 350 * time.Millisecond; took != want {
+		t.Errorf("the standby takes over after %v, want %v", took, want)
+	}
+}
