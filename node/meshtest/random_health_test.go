@@ -202,8 +202,8 @@ func (s *story) checkCauses(found []finding) {
 
 // isVisible reports whether a node can notice a fault. Without NTP, a clock is wrong only in comparison with those of most other nodes.
 func (s *story) isVisible(f *fault) bool {
-	if f.cause&clockWrong == 0 {
-		return true
+	if removed := f.servers[0].removed.Load(); removed || f.cause&clockWrong == 0 {
+		return !removed
 	}
 	others := slices.ContainsFunc(s.faults, func(other *fault) bool { return other != f && other.cause&clockWrong != 0 })
 	return !others && len(f.servers) == 1 && (f.servers[0].edge || len(withRole(s.members(), false)) > 2)
