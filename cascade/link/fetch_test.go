@@ -100,8 +100,8 @@ func fetchesAreBounded(t *testing.T) {
 	for range most {
 		<-entered
 	}
-	if _, err := a.Fetch(t.Context(), b.address, b.id, []byte("slow")); !errors.Is(err, link.ErrFetch) {
-		t.Errorf("one more than are answered at once: %v, want ErrFetch", err)
+	if _, err := a.Fetch(t.Context(), b.address, b.id, []byte("slow")); !errors.Is(err, link.ErrBusy) {
+		t.Errorf("one more than are answered at once: %v, want ErrBusy", err)
 	}
 	stop()
 	asking.Wait()

@@ -27,6 +27,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/internal/network"
 	"rotunda/internal/peercall"
+	"rotunda/internal/wait"
 	"rotunda/node/internal/floods"
 	"rotunda/node/meshtest"
 	"rotunda/node/pki"
@@ -90,6 +91,13 @@ func stealEdge(t *testing.T, p *meshtest.EdgePool) (*thief, []byte) {
 	th.uplink = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return link.Open(ctx) },
 	}}
+	running.Go(func() { // a silent uplink ends
+		for wait.Sleep(t.Context(), time.Second) {
+			if res, err := th.uplink.Head("http://core/echo"); err == nil {
+				res.Body.Close()
+			}
+		}
+	})
 	th.public = &http.Client{Timeout: th.uplink.Timeout, Transport: &http.Transport{
 		DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return host.Dial(ctx, strings.TrimPrefix(p.Permanent.URL, "http://"), network.DialOptions{})
