@@ -22,6 +22,8 @@ type Member struct {
 	Control bool `json:"control,omitempty"`
 	// Edge is set if the node's certificate makes it an edge, which is not trusted. All other nodes are core nodes.
 	Edge bool `json:"edge,omitempty"`
+	// Settling is set until the node has been ready, and not short of CPU, for some seconds.
+	Settling bool `json:"-"`
 	// Capability is a lower bound of the node's capability.
 	Capability Capability `json:"-"`
 	Info       NodeInfo   `json:"-"`

@@ -22,6 +22,9 @@ func (m *Mesh) Cores() []rotunda.Member {
 	return slices.DeleteFunc(m.Members(), func(n rotunda.Member) bool { return n.Edge })
 }
 
+// busyEdge reports whether this node is an edge that is short of CPU. It then postpones handshakes whose failure would only cause more of them.
+func (m *Mesh) busyEdge() bool { return m.cfg.Self.Edge && m.gossip.Busy() }
+
 // DialUplink connects this node, an edge, to a core node, which may be silent for patience.
 func (m *Mesh) DialUplink(ctx context.Context, core rotunda.Member, patience time.Duration) (*link.Uplink, error) {
 	if core.Edge {

@@ -50,7 +50,9 @@ func (o *Monitor) Run(ctx context.Context) error {
 		e := o.m.evidence(began)
 		e.Log, e.Urgent = o.log(), urgent
 		var due <-chan time.Time
-		if at, needed := survey.Next(e); needed && !at.After(time.Now()) {
+		if at, needed := survey.Next(e); needed && !urgent && !o.Partition().Isolated && o.m.busyEdge() {
+			due = time.After(probeMax)
+		} else if needed && !at.After(time.Now()) {
 			now := time.Now()
 			r := plan.Round{Began: now, Probes: o.probeAll(ctx, now, survey.Targets(e), survey.Counts)}
 			r.Ended, r.Members, r.Linked, r.Log, r.Stalled = time.Now(), o.m.Members(), o.m.linked(), o.log(), o.m.gossip.Busy()

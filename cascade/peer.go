@@ -59,9 +59,10 @@ func (m *Mesh) peer(id rotunda.NodeID) *peer {
 // failed reports whether the latest link or dial has failed.
 func (p *peer) failed() bool { return p.link == nil && p.avoid.After(p.downAt) }
 
-// requestLink makes the scheduler dial p, unless p has failed recently. The caller holds m.mu.
+// requestLink makes the scheduler dial p, unless p has failed recently or this node is a busy edge. No stream waits for such a link.
+// The caller holds m.mu.
 func (m *Mesh) requestLink(p *peer, now time.Time) {
-	if p.link == nil && !p.dialling && !now.Before(p.avoid) {
+	if p.link == nil && !p.dialling && !now.Before(p.avoid) && !m.busyEdge() {
 		p.wanted = true
 		wait.Notify(m.wake)
 	}

@@ -67,7 +67,7 @@ func urgencyOf(was, is rotunda.Member) urgency {
 type schedule struct {
 	announced record
 	at        time.Time // of the last announcement; zero forces the next
-	began     time.Time // of the first
+	began     time.Time // of the first, or when the node was last busy or not ready while it settled
 	draw      float64   // a random number in [0, 1) that spreads the nodes' next announcements
 	// repeat is the urgency with which the last change is announced again. Even without packet loss, it may have reached nobody:
 	// memberlist's queue reuses IDs, so one broadcast can overwrite another.
@@ -92,7 +92,7 @@ func (s *schedule) due(now time.Time, current rotunda.Member, c census) bool {
 		return true
 	case age < announceMin:
 		return false
-	case u == urgent, s.announced.settling && waited(s.began.Add(settleFor), time.Duration(c.settling)*minorSpacing):
+	case u == urgent, s.announced.member.Settling && waited(s.began.Add(settleFor), time.Duration(c.settling)*minorSpacing):
 		return true
 	case u == significant:
 		pace := max(members-promptMembers, 0) * changeSpacing
@@ -111,7 +111,8 @@ func (s *schedule) next(now time.Time, current rotunda.Member, draw float64) rec
 	default:
 		s.repeat = min(urgencyOf(was, current), significant)
 	}
-	s.announced = record{member: current, signed: max(now.UnixMilli(), s.announced.signed+1), settling: now.Sub(s.began) < settleFor}
+	current.Settling = now.Sub(s.began) < settleFor
+	s.announced = record{member: current, signed: max(now.UnixMilli(), s.announced.signed+1)}
 	s.at, s.draw, s.pending = now, draw, unchanged
 	return s.announced
 }
@@ -143,7 +144,7 @@ func (g *Gossip) takeCensus() census {
 	c := census{1, 1}
 	for _, e := range g.sorted {
 		if e.running() {
-			if c.members++; e.pending.settling {
+			if c.members++; e.pending.member.Settling {
 				c.settling++
 			}
 		}
@@ -153,7 +154,11 @@ func (g *Gossip) takeCensus() census {
 
 // refresh signs and announces this node's record if that is due.
 func (g *Gossip) refresh(ml *memberlist.Memberlist, now time.Time) {
+	busy := g.Busy()
 	g.mu.Lock()
+	if g.schedule.announced.member.Settling && (busy || g.self.Health.NotReady) {
+		g.schedule.began = now
+	}
 	due := g.schedule.due(now, g.self, g.takeCensus())
 	if due && g.self.Health.Isolated { // its UDP traffic may be blocked
 		g.samples = samples

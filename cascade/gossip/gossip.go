@@ -297,7 +297,7 @@ func (g *Gossip) Members() []rotunda.Member {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	self := g.self
-	self.Coordinate = place
+	self.Coordinate, self.Settling = place, g.schedule.announced.member.Settling
 	members := make([]rotunda.Member, 0, 1+len(g.sorted))
 	add := func(entries []*entry) {
 		for _, e := range entries {

@@ -64,15 +64,14 @@ var states = [...]rotunda.MemberState{rotunda.Alive, rotunda.Draining, rotunda.L
 
 // record is a node's description of itself.
 type record struct {
-	member   rotunda.Member // Addresses.Gossip is an IP and port
-	signed   int64          // Unix milliseconds
-	settling bool           // the node has just started, and will announce itself again
+	member rotunda.Member // Addresses.Gossip is an IP and port
+	signed int64          // Unix milliseconds
 }
 
 // booleans returns the fields from fieldNotReady to fieldSettling.
 func (r *record) booleans() [fieldSettling - fieldNotReady + 1]*bool {
 	m := &r.member
-	return [...]*bool{&m.Health.NotReady, &m.Health.Isolated, &m.Health.NoLog, &m.Ephemeral, &m.Control, &m.Info.StoresLog, &m.Info.EmptyLog, &r.settling}
+	return [...]*bool{&m.Health.NotReady, &m.Health.Isolated, &m.Health.NoLog, &m.Ephemeral, &m.Control, &m.Info.StoresLog, &m.Info.EmptyLog, &m.Settling}
 }
 
 // checkRecord reports whether a member's fields fit into a record.

@@ -133,11 +133,15 @@ func (a ranked) compare(b ranked) int {
 	return cmp.Or(cmp.Compare(tier(b), tier(a)), cmp.Compare(b.score, a.score), cmp.Compare(b.ID, a.ID))
 }
 
+// tier is higher for a more reliable relay. A live stream does not move to an edge that has just started, which may be short of CPU.
 func tier(m ranked) int {
-	if m.State == rotunda.Alive {
+	switch {
+	case m.State != rotunda.Alive:
+		return 0
+	case m.Edge && m.Settling:
 		return 1
 	}
-	return 0
+	return 2
 }
 
 // tree gives the members of a region their places.

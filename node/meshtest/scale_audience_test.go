@@ -23,10 +23,12 @@ type audience struct {
 // frameCounter finds the frames that a listener has missed, without decoding them.
 type frameCounter struct {
 	mu       sync.Mutex
-	first    uint32    // timestamp of frame 0
-	began    time.Time // its arrival
-	received []bool    // by frame
-	checked  int       // frames that missed has covered
+	first    uint32        // timestamp of frame 0
+	began    time.Time     // its arrival
+	last     time.Time     // the latest arrival
+	longest  time.Duration // the longest time between two arrivals
+	received []bool        // by frame
+	checked  int           // frames that missed has covered
 }
 
 func (c *frameCounter) receive(p rtc.Received) {
@@ -36,8 +38,9 @@ func (c *frameCounter) receive(p rtc.Received) {
 		return
 	}
 	if c.began.IsZero() {
-		c.first, c.began = p.Timestamp, p.Arrival
+		c.first, c.began, c.last = p.Timestamp, p.Arrival, p.Arrival
 	}
+	c.longest, c.last = max(c.longest, p.Arrival.Sub(c.last)), p.Arrival
 	if i := int(int32(p.Timestamp-c.first)) / rotunda.FrameTicks; i >= 0 {
 		c.received = append(c.received, make([]bool, max(0, i+1-len(c.received)))...)
 		c.received[i] = true

@@ -35,6 +35,31 @@ func TestEdgesOverloadTheirCore(t *testing.T) {
 	})
 }
 
+// New edges keep stalling, as they do when many start on one machine. The listeners at the other nodes do not depend on them.
+func TestStallingEdgesJoinALiveRoom(t *testing.T) {
+	t.Parallel()
+	onMachine(t, func(t *testing.T) {
+		w := startWide(t, shape{size: 4, cores: 3, regions: 3}, ordinary)
+		w.awaitHealthy("the first nodes start")
+		time.Sleep(40 * time.Second) // until the home, an edge, has settled
+		w.openRoom()
+		joining, random := w.addEdges(15), w.Rand("stalls")
+		for range 20 {
+			for _, n := range joining {
+				n.hardware.PausedUntil = time.Now().Add(between(random, 700*time.Millisecond, time.Second)).UnixNano()
+			}
+			time.Sleep(1500 * time.Millisecond)
+		}
+		for n, c := range w.audience.listeners {
+			missed, _ := c.missed()
+			if c.mu.Lock(); missed > 0 || c.longest > 100*time.Millisecond {
+				t.Errorf("the listener at %s has missed %d frames, and waited %v for one", n.ID, missed, c.longest)
+			}
+			c.mu.Unlock()
+		}
+	})
+}
+
 // onMachine runs a test in a bubble, where it may wait for a mutex that a busy node holds.
 func onMachine(t *testing.T, test func(*testing.T)) {
 	synctest.Test(t, func(t *testing.T) { replay.On(&replay.Machine{}, func() { test(t) }) })

@@ -3,6 +3,7 @@ package meshtest
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"net/http"
 	"runtime/debug"
 	"slices"
@@ -22,7 +23,9 @@ var meshNodes = flag.Int("mesh.nodes", Scale(12, 300), "the number of nodes in T
 const (
 	healthyMax    = 30 * time.Second // after a story
 	fullKnownMax  = 10 * time.Second
-	idleMax       = 10.0 // kB/s
+	idleMax       = 10.0 // kB/s, apart from uplinks
+	uplinkMax     = 1.0  // kB/s for each edge of a core node
+	idleMeanMax   = 4.0  // kB/s
 	joinMax       = 50.0 // kB
 	idleLinksMax  = 8    // of an edge
 	growthMax     = 2.0  // of the traffic for a join or a ban, from referenceSize to a larger mesh
@@ -99,7 +102,7 @@ func (w *wideMesh) measureCosts() costs {
 		operator.Do("PUT", fmt.Sprint("/operator/bans/spammer", i), map[string]string{"reason": "Spam"}, nil, http.StatusNoContent)
 	})
 	w.wantFewLinks("an edge after bans")
-	w.wantBanned(rotunda.UserID(fmt.Sprint("spammer", events-1))) // last, because its requests make the edges busy
+	w.wantBanned(rotunda.UserID(fmt.Sprint("spammer", events-1)))
 	idle := traffic{min(before.gossipUDP, after.gossipUDP), min(before.gossipTCP, after.gossipTCP), min(before.links, after.links)}
 	ban, join = ban.plus(-1, idle).times(banEvery.Seconds()), join.plus(-1, idle).times(joinEvery.Seconds())
 	w.t.Logf("one ban costs a node %v", ban)
@@ -131,7 +134,9 @@ func (w *wideMesh) idle() traffic {
 		edges[n.Parts().Core]++
 	}
 	w.t.Logf("edges of each core node: %v", edges)
-	wantNumber(w.t, "the busiest idle node's traffic in kB/s", busiest.total(), idleMax)
+	uplinks := min(busiest.links, uplinkMax*float64(slices.Max(slices.Collect(maps.Values(edges)))))
+	wantNumber(w.t, "the busiest idle node's traffic apart from uplinks in kB/s", busiest.total()-uplinks, idleMax)
+	wantNumber(w.t, "an idle node's mean traffic in kB/s", mean.total(), idleMeanMax)
 	w.wantFewLinks("an idle edge")
 	return mean
 }
