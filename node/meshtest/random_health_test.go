@@ -53,7 +53,7 @@ func (f finding) blamed() (c cause) {
 	switch {
 	case c != 0:
 		return c
-	case f.Kind == problem.LogUnavailable, f.Kind == problem.LogAtRisk:
+	case f.Kind == problem.LogUnavailable, f.Kind == problem.LogAtRisk, f.Kind == problem.Unhealthy && strings.HasPrefix(f.Text, "commands fail"):
 		return unreachable | logDown
 	case f.Kind == problem.Gossip && strings.Contains(f.Text, "address has changed"):
 		return dnsFails
