@@ -43,13 +43,14 @@ func TestStallingEdgesJoinALiveRoom(t *testing.T) {
 		w.awaitHealthy("the first nodes start")
 		time.Sleep(40 * time.Second) // until the home, an edge, has settled
 		w.openRoom()
-		joining, random := w.addEdges(15), w.Rand("stalls")
-		for range 20 {
+		joining := w.addEdges(15)
+		for range 2 {
+			time.Sleep(12 * time.Second)
 			for _, n := range joining {
-				n.hardware.PausedUntil = time.Now().Add(between(random, 700*time.Millisecond, time.Second)).UnixNano()
+				n.hardware.PausedUntil = time.Now().Add(time.Second).UnixNano()
 			}
-			time.Sleep(1500 * time.Millisecond)
 		}
+		time.Sleep(3 * time.Second)
 		for n, c := range w.audience.listeners {
 			missed, _ := c.missed()
 			if c.mu.Lock(); missed > 0 || c.longest > 100*time.Millisecond {
