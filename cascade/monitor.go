@@ -45,6 +45,9 @@ func (o *Monitor) Check() { wait.Notify(o.urgent) }
 // Run probes the members whenever a round is due, until ctx ends.
 func (o *Monitor) Run(ctx context.Context) error {
 	survey := plan.NewSurvey(o.m.cfg.Self.ID)
+	// An edge that has never had the log has no room to protect, and its probes would delay the core nodes that it waits for.
+	for o.m.cfg.Self.Edge && !o.log() && len(o.urgent) == 0 && wait.Sleep(ctx, tcpProbeAfter) {
+	}
 	var began time.Time
 	for urgent := false; ctx.Err() == nil; {
 		e := o.m.evidence(began)

@@ -51,7 +51,7 @@ func (n *Node) openMesh() error {
 		n.uplink = edge.NewUplink(n.self(), n.mesh, n.logger)
 	}
 	n.certs.Attach(n.mesh)
-	n.monitor = cascade.NewMonitor(n.mesh, func() bool { return n.logAvailable() || n.isEdge && !n.Started() }) // a starting edge has not lost the log
+	n.monitor = cascade.NewMonitor(n.mesh, n.logAvailable)
 	n.floods = floods.Floods{Mesh: n.mesh, Identity: n.certs.Identity, Logger: n.logger}
 	n.members = membership.NewMembers(membership.MembersConfig{
 		Self: n.cfg.ID, Dir: n.cfg.Data, Files: n.env.Files, Mesh: n.mesh, Monitor: n.monitor, Floods: n.floods, LogAvailable: n.logAvailable, Logger: n.logger,

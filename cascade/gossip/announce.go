@@ -67,7 +67,8 @@ func urgencyOf(was, is rotunda.Member) urgency {
 type schedule struct {
 	announced record
 	at        time.Time // of the last announcement; zero forces the next
-	began     time.Time // of the first, or when the node was last busy or not ready while it settled
+	began     time.Time // of the first, or when the node was last busy or unhealthy while it settled
+	crowd     int       // the most members that were settling at the same time as this node
 	draw      float64   // a random number in [0, 1) that spreads the nodes' next announcements
 	// repeat is the urgency with which the last change is announced again. Even without packet loss, it may have reached nobody:
 	// memberlist's queue reuses IDs, so one broadcast can overwrite another.
@@ -79,24 +80,41 @@ type schedule struct {
 // census counts the running members, including this node.
 type census struct{ members, settling int }
 
+func (s *schedule) settling(now time.Time) bool { return now.Sub(s.began) < settleFor }
+
+// pace returns how much longer than announceMin each of n nodes must wait between announcements.
+func pace(n int) time.Duration { return time.Duration(max(n-promptMembers, 0)) * changeSpacing }
+
+// restraint is the pace of an edge that is starting together with many others, and 0 for any other node. Their core nodes
+// may be overloaded, and announcing every consequence of that would keep them so.
+func (s *schedule) restraint(now time.Time) time.Duration {
+	if !s.announced.member.Edge || !s.settling(now) {
+		return 0
+	}
+	return 2 * pace(s.crowd)
+}
+
 // due reports whether to announce current now. The delays are random, because a show changes the load of all nodes at the same time.
 func (s *schedule) due(now time.Time, current rotunda.Member, c census) bool {
 	u := max(urgencyOf(s.announced.member, current), s.repeat)
-	if u != s.pending {
+	if s.crowd = max(s.crowd, c.settling); u != s.pending {
 		s.pending, s.since = u, now
 	}
 	waited := func(from time.Time, limit time.Duration) bool { return float64(now.Sub(from)) >= s.draw*float64(limit) }
 	age, members := now.Sub(s.at), time.Duration(c.members)
-	switch {
-	case s.at.IsZero(), u == immediate:
+	switch was := s.announced.member; {
+	case s.at.IsZero():
+		return true
+	case age < s.restraint(now) && current.State == rotunda.Alive && current.Load.Listeners == 0 && was.State == rotunda.Alive:
+		return false
+	case u == immediate:
 		return true
 	case age < announceMin:
 		return false
-	case u == urgent, s.announced.member.Settling && waited(s.began.Add(settleFor), time.Duration(c.settling)*minorSpacing):
+	case u == urgent, was.Settling && waited(s.began.Add(settleFor), time.Duration(s.crowd)*minorSpacing):
 		return true
 	case u == significant:
-		pace := max(members-promptMembers, 0) * changeSpacing
-		return age >= announceMin+pace && waited(s.since, pace)
+		return age >= announceMin+pace(c.members) && waited(s.since, pace(c.members))
 	}
 	return u == minor && waited(s.since, members*minorSpacing) || waited(s.at, members*idleSpacing)
 }
@@ -111,7 +129,7 @@ func (s *schedule) next(now time.Time, current rotunda.Member, draw float64) rec
 	default:
 		s.repeat = min(urgencyOf(was, current), significant)
 	}
-	current.Settling = now.Sub(s.began) < settleFor
+	current.Settling = s.settling(now)
 	s.announced = record{member: current, signed: max(now.UnixMilli(), s.announced.signed+1)}
 	s.at, s.draw, s.pending = now, draw, unchanged
 	return s.announced
@@ -156,7 +174,7 @@ func (g *Gossip) takeCensus() census {
 func (g *Gossip) refresh(ml *memberlist.Memberlist, now time.Time) {
 	busy := g.Busy()
 	g.mu.Lock()
-	if g.schedule.announced.member.Settling && (busy || g.self.Health.NotReady) {
+	if g.schedule.settling(now) && (busy || g.self.Health.NotReady || g.self.Health.NoLog) {
 		g.schedule.began = now
 	}
 	due := g.schedule.due(now, g.self, g.takeCensus())

@@ -29,3 +29,13 @@ func (g *Gossip) measureStalls(ctx context.Context) error {
 	}
 	return nil
 }
+
+// patience returns how much longer than usual a stream may take, because a failed probe makes the whole mesh gossip a suspicion and its refutation.
+func (g *Gossip) patience() time.Duration {
+	if g.Busy() {
+		return streamTimeout
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return min(g.schedule.restraint(time.Now()), streamTimeout)
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rotunda"
+	"rotunda/internal/backoff"
 	"rotunda/internal/fields"
 	"rotunda/internal/wait"
 )
@@ -20,9 +21,9 @@ import (
 // A node needs each member's certificate before it can verify the member's record. It sends one request for all the
 // certificates that it lacks, which any member can answer with a bundle. If that fails, it sends the member a hello over TCP, and receives one in return.
 const (
-	// A certificate is requested at every tick for requestFor. For each member, two requests are requestGap further apart, and the first hello is
-	// helloDelay later, because hellos alone would take a connection for each pair of nodes.
-	requestFor, requestGap, helloDelay = 20 * time.Second, time.Millisecond, 100 * time.Millisecond
+	// For each member, two requests are requestGap further apart, and the first hello is helloDelay later, because hellos alone would take a
+	// connection for each pair of nodes.
+	requestGap, helloDelay = time.Millisecond, 200 * time.Millisecond
 	// askEvery is the interval between hellos to one member. hellosMax limits the hellos in a second.
 	askEvery, hellosMax = 5 * time.Second, 8
 	// datagramMax is the longest request or bundle, including the label, that is sent over UDP.
@@ -201,6 +202,7 @@ func (g *Gossip) sendTo(ml *memberlist.Memberlist, id rotunda.NodeID, address ne
 
 // ask sends the hellos that are due: to members whose certificates are missing or may have changed, and to those that asked too early.
 func (g *Gossip) ask(ml *memberlist.Memberlist, now time.Time) {
+	busy := g.Busy()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	members := time.Duration(len(g.entries))
@@ -208,7 +210,7 @@ func (g *Gossip) ask(ml *memberlist.Memberlist, now time.Time) {
 		if e.owed {
 			e.owed = !g.sendHello(ml, e, false)
 		}
-		overdue := e.recheck || e.waiting() && now.Sub(e.waitingSince) >= min(members*helloDelay, requestFor)
+		overdue := e.recheck || e.waiting() && now.Sub(e.waitingSince) >= members*helloDelay && !busy
 		if overdue && e.running() && now.Sub(e.asked) >= askEvery && g.hellos.Allow() && g.sendHello(ml, e, true) {
 			e.asked = now
 		}
@@ -223,9 +225,11 @@ func (g *Gossip) ask(ml *memberlist.Memberlist, now time.Time) {
 func (g *Gossip) request(ml *memberlist.Memberlist, now time.Time) {
 	b := fields.AppendBytes([]byte{requestFormat}, fieldFrom, g.self.ID)
 	var missing []*entry
+	retry, jitter := backoff.Policy{Min: tickEvery, Max: retryMax}, rand.Float64()
 	for id, e := range g.entries {
-		if e.waiting() && e.running() && now.Sub(e.waitingSince) < requestFor && now.Sub(e.requested) >= tickEvery {
-			b, missing, e.requested = fields.AppendBytes(b, fieldWanted, id), append(missing, e), now
+		if e.waiting() && e.running() && now.After(e.requestAt) {
+			e.requests++
+			b, missing, e.requestAt = fields.AppendBytes(b, fieldWanted, id), append(missing, e), now.Add(retry.Delay(e.requests, jitter))
 		}
 	}
 	if len(missing) == 0 {

@@ -59,7 +59,8 @@ type entry struct {
 	compare      bool      // a state exchange with it is due
 	pending      record    // raw, parsed
 	waitingSince time.Time // when its first record arrived
-	requested    time.Time // when its certificate was last requested from a member
+	requests     int       // for its certificate
+	requestAt    time.Time // when the next one is due
 }
 
 // running reports whether memberlist lists the member as alive or suspect.

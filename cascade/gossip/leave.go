@@ -45,7 +45,8 @@ func (g *Gossip) dial(ctx context.Context, address string, timeout time.Duration
 	if err := g.awaitRelease(ctx); err != nil {
 		return nil, err
 	}
-	dialing, cancel := context.WithTimeout(ctx, min(timeout, dialTimeout))
+	extra := g.patience()
+	dialing, cancel := context.WithTimeout(ctx, min(timeout+extra, dialTimeout))
 	defer cancel()
 	conn, err := g.routes.dial(dialing, address)
 	if err != nil {
@@ -54,9 +55,9 @@ func (g *Gossip) dial(ctx context.Context, address string, timeout time.Duration
 	_ = conn.SetWriteDeadline(time.Now().Add(streamTimeout)) // memberlist sets none for a user message, whose receiver may never read
 	abort := func() { conn.Close() }
 	if leaving {
-		return dialed{conn, &g.diagnosis, time.AfterFunc(time.Until(deadline), abort).Stop}, nil
+		return dialed{conn, &g.diagnosis, extra, time.AfterFunc(time.Until(deadline), abort).Stop}, nil
 	}
-	return dialed{conn, &g.diagnosis, context.AfterFunc(ctx, abort)}, nil
+	return dialed{conn, &g.diagnosis, extra, context.AfterFunc(ctx, abort)}, nil
 }
 
 // awaitRelease waits until Config.Hold is closed, and fails if ctx has ended.

@@ -153,8 +153,11 @@ func (t *transport) DialTimeout(address string, timeout time.Duration) (net.Conn
 type dialed struct {
 	net.Conn
 	diagnosis *diagnosis
-	release   func() bool // cancels the closing of the stream at shutdown
+	extra     time.Duration // is added to memberlist's deadlines
+	release   func() bool   // cancels the closing of the stream at shutdown
 }
+
+func (c dialed) SetDeadline(t time.Time) error { return c.Conn.SetDeadline(t.Add(c.extra)) }
 
 func (c dialed) Close() error {
 	c.release()
