@@ -165,7 +165,7 @@ func (s *State) applyMicrophones(e Event) {
 	case EventUnsilenced:
 		s.applyUnsilenced(e)
 	case EventExempted, EventUnexempted:
-		s.change(e.User, func(p *Participant) { p.Exempt = e.Type == EventExempted })
+		s.applyExemption(e.User, e.Type == EventExempted)
 	default:
 		s.change(e.User, func(p *Participant) { p.Muted = e.Type == EventMuted })
 		if e.Hold && e.User != s.Host {
@@ -198,7 +198,7 @@ func (s *State) applyEnded(e Event) {
 		s.applyAudienceSample(e)
 	}
 	s.Phase, s.EndedAt, s.Standby, s.Recording.On, s.Recording.Suspended = Ended, e.At, Standby{}, false, false
-	s.queue, s.invited, s.formers, s.HeldSince = speakerQueue{}, nil, nil, time.Time{}
+	s.queue, s.invited, s.exempted, s.formers, s.HeldSince = speakerQueue{}, nil, nil, nil, time.Time{}
 	s.endTurn(s.Rotation.User, e.At)
 	s.Rotation, s.pace, s.bots, s.RaidSince = Rotation{}, pace{}, nil, time.Time{}
 	s.forgetNetworks()
@@ -258,6 +258,7 @@ func (s *State) applyRemoved(e Event) {
 	s.leave(e)
 	s.queue.drop(e.User)
 	delete(s.invited, e.User)
+	delete(s.exempted, e.User)
 	s.spend(e.User, rotunda.Host)
 	before := s.removed[e.User]
 	put(&s.removed, e.User, Removal{
@@ -313,6 +314,8 @@ func (s *State) enter(e Event, role rotunda.Role) {
 	p, ok := s.stage[e.User]
 	if !ok {
 		p = Participant{User: e.User, Name: e.Name, Muted: true, SSRC: v.ssrc, Epoch: v.epoch, Since: e.At, Avatar: cmp.Or(e.Avatar, request.Avatar)}
+		p.Exempt = s.exempted[e.User]
+		delete(s.exempted, e.User)
 	}
 	if role != rotunda.Host {
 		p.Role, p.Appointed = role, 0

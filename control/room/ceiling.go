@@ -2,6 +2,7 @@ package room
 
 import (
 	"fmt"
+	"slices"
 
 	"rotunda"
 )
@@ -21,7 +22,10 @@ func (s *State) HasCeiling(u rotunda.UserID) bool {
 	return s.Details.Policy.Ceiling != CeilingOff && (p.Role.Rank() < rotunda.Cohost.Rank() || s.Temporary(u)) && !p.Exempt
 }
 
-// Exempt exempts User from the loudness ceiling until they leave the stage, or ends their exemption.
+// exemptedMax is the number of users who can be exempt before they are on stage.
+const exemptedMax = 100
+
+// Exempt exempts User from the loudness ceiling until they next leave the stage or are removed, or ends their exemption.
 type Exempt struct {
 	User rotunda.UserID
 	On   bool
@@ -32,13 +36,38 @@ func (c Exempt) subject(*State, Actor) rotunda.UserID { return c.User }
 
 func (c Exempt) decide(d *draft) error {
 	switch p, on := d.stage[c.User]; {
-	case p.Exempt == c.On:
-	case !on:
-		return fmt.Errorf("%s is not on stage: %w", c.User, ErrConflict)
+	case (p.Exempt || d.exempted[c.User]) == c.On:
+	case c.User.Valid() != nil:
+		return fmt.Errorf("%w: %w", c.User.Valid(), ErrInvalid)
+	case d.Banned(c.User):
+		return fmt.Errorf("%s is banned: %w", c.User, ErrConflict)
+	case c.On && !on && len(d.exempted) >= exemptedMax:
+		return fmt.Errorf("%d listeners are already exempt: %w", exemptedMax, ErrFull)
 	case c.On:
 		d.emit(Event{Type: EventExempted, User: c.User})
 	default:
 		d.emit(Event{Type: EventUnexempted, User: c.User})
 	}
 	return nil
+}
+
+func (s *State) applyExemption(u rotunda.UserID, on bool) {
+	switch {
+	case s.Role(u).OnStage():
+		s.change(u, func(p *Participant) { p.Exempt = on })
+	case on:
+		put(&s.exempted, u, true)
+	default:
+		delete(s.exempted, u)
+	}
+}
+
+// viewExempted adds the exempt listeners that a reader may see.
+func (s *State) viewExempted(v *View, reader rotunda.UserID) {
+	for u := range s.exempted {
+		if s.seesListener(reader, u) {
+			v.Exempted = append(v.Exempted, u)
+		}
+	}
+	slices.Sort(v.Exempted)
 }

@@ -148,6 +148,7 @@ func (s *State) checkBounds() error {
 		n, max int
 	}{
 		{"pins", len(shown), PinsMax}, {"proposed pins", len(waiting), ProposalsMax}, {"invitations", len(s.invited), InvitationsMax},
+		{"exempt listeners", len(s.exempted), exemptedMax},
 		{"bans", s.bans(), BansMax}, {"bytes of bars", s.barred("", "") - len(`{"user":"","host":""},`), barsMax}, {"spent grants", len(s.spent), spentMax},
 		{"removals", len(s.removed) - s.bans(), removalMax},
 		{"warned people", len(s.warnings), warnedMax}, {"voices", len(s.voices), max(voicesMax, len(s.stage))},

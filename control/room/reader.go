@@ -27,11 +27,13 @@ func (s *State) seesBan(reader, u rotunda.UserID) bool {
 	return s.SSRC(u) != 0 || s.seesListener(reader, u)
 }
 
-// hides reports whether an event would show an invitation or a ban to a reader who may not see it.
+// hides reports whether an event would show an invitation, an exemption or a ban to a reader who may not see it.
 func (s *State) hides(e Event, reader rotunda.UserID) bool {
 	switch e.Type {
 	case EventInvited, EventDeclined:
 		return !s.seesListener(reader, e.User)
+	case EventExempted, EventUnexempted:
+		return !s.Role(e.User).OnStage() && !s.seesListener(reader, e.User)
 	case EventRemoved, EventUnbanned:
 		return (e.Type == EventUnbanned || s.Banned(e.User)) && !s.seesBan(reader, e.User)
 	}

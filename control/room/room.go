@@ -113,6 +113,7 @@ type State struct {
 	stage     map[rotunda.UserID]Participant
 	queue     speakerQueue
 	invited   map[rotunda.UserID]Invitation
+	exempted  map[rotunda.UserID]bool // users who will be exempt from the loudness ceiling when they come on stage
 	removed   map[rotunda.UserID]Removal
 	spent     map[rotunda.UserID]rotunda.Role // grants up to this role no longer count
 	spentAll  bool                            // nor does any grant of anybody else: too many to remember
@@ -225,6 +226,7 @@ func (s *State) Clone() *State {
 	c.spent = maps.Clone(s.spent)
 	c.voices = maps.Clone(s.voices)
 	c.invited = maps.Clone(s.invited)
+	c.exempted = maps.Clone(s.exempted)
 	c.warnings = maps.Clone(s.warnings)
 	c.pins = maps.Clone(s.pins)
 	c.reporters = maps.Clone(s.reporters)

@@ -2,6 +2,7 @@ package room
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -135,6 +136,30 @@ func TestHasCeiling(t *testing.T) {
 	s.refuses("ada", Edit{Policy: PolicyEdit{"loudnessCeiling": Ceiling("loud")}}, ErrInvalid)
 	s.do("ada", Edit{Policy: PolicyEdit{"loudnessCeiling": CeilingOff}}, EventEdited)
 	want(map[rotunda.UserID]bool{"sam": false})
+}
+
+func TestExemptionBeforeTheStage(t *testing.T) {
+	s := castScene(t)
+	s.do("cole", Exempt{"lou", true}, EventExempted)
+	s.do("cole", Exempt{"lou", false}, EventUnexempted)
+	s.do("cole", Exempt{"lou", true}, EventExempted)
+	for reader, sees := range map[rotunda.UserID]bool{"ada": true, "lou": true, "sam": false, "": false} {
+		if got := s.State.ViewFor(reader).Exempted; (len(got) == 1) != sees || s.State.hides(Event{Type: EventExempted, User: "lou"}, reader) == sees {
+			t.Errorf("%q sees the exemptions %v, want visible = %t", reader, got, sees)
+		}
+	}
+	s.do("ada", Invite{User: "lou"}, EventInvited)
+	s.do("lou", Accept{}, EventAccepted)
+	if s.State.HasCeiling("lou") || len(s.State.exempted) > 0 {
+		t.Error("the exemption has not moved to the stage")
+	}
+	for i := range exemptedMax {
+		s.do("ada", Exempt{rotunda.UserID(fmt.Sprint("user", i)), true}, EventExempted)
+	}
+	s.refuses("ada", Exempt{"another", true}, ErrFull)
+	s.do("ada", Remove{User: "user0", Ban: true}, EventRemoved)
+	s.refuses("ada", Exempt{"user0", true}, ErrConflict)
+	s.do("ada", Exempt{"another", true}, EventExempted)
 }
 
 func TestStandInKeepsTheCeilingOfTheEarlierRole(t *testing.T) {

@@ -38,6 +38,7 @@ type snapshot struct {
 	Stage     map[rotunda.UserID]Participant   `json:"stage,omitempty"`
 	Queue     map[rotunda.UserID]Ask           `json:"queue,omitempty"`
 	Invited   map[rotunda.UserID]Invitation    `json:"invited,omitempty"`
+	Exempted  map[rotunda.UserID]bool          `json:"exempted,omitempty"`
 	Removed   map[rotunda.UserID]Removal       `json:"removed,omitempty"`
 	Spent     map[rotunda.UserID]rotunda.Role  `json:"spent,omitempty"`
 	SpentAll  bool                             `json:"spentAll,omitempty"`
@@ -122,7 +123,7 @@ func (s *State) Encode() ([]byte, error) {
 		Setup: s.Setup, Attendance: s.Attendance, Captions: s.Captions, Interpretation: s.Interpretation,
 		Series: s.Series, Admission: s.Admission, Recording: s.Recording, Agreed: s.agreed, BackstageUntil: s.backstageUntil, Handoffs: s.handoffs, Bots: s.bots,
 		Issues: s.issues, Edges: s.Edges, Questions: s.Questions, Polls: s.Polls, StandIn: s.StandIn, Opened: s.opened, Titles: s.titles,
-		RaidSince: s.RaidSince,
+		RaidSince: s.RaidSince, Exempted: s.exempted,
 	}
 	for u, v := range s.voices {
 		out.Voices[u] = snapshotVoice{v.ssrc, v.epoch, v.left, v.talk.Spoke, v.talk.Turns, v.talk.Held, v.name, v.bot, v.device, v.network, v.silenced}
@@ -157,7 +158,7 @@ func Decode(b []byte) (*State, error) {
 		Setup: in.Setup, Attendance: in.Attendance, Captions: in.Captions, Interpretation: in.Interpretation,
 		Series: in.Series, Admission: in.Admission, Recording: in.Recording, agreed: in.Agreed, backstageUntil: in.BackstageUntil, handoffs: in.Handoffs, bots: in.Bots,
 		issues: in.Issues, Edges: in.Edges, Questions: in.Questions, Polls: in.Polls, StandIn: in.StandIn, opened: in.Opened, titles: in.Titles,
-		RaidSince: in.RaidSince,
+		RaidSince: in.RaidSince, exempted: in.Exempted,
 	}
 	for u, v := range in.Voices {
 		put(&s.voices, u, voice{

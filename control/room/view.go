@@ -62,6 +62,8 @@ type View struct {
 	Totals       *ViewTotals                       `json:"totals,omitempty" doc:"How many users attended, spoke and reacted. Visible to the host after the room has ended. Omitted if they were not counted."`
 	SpokeSeconds Seconds                           `json:"spokeSeconds" doc:"The total talk time of all speakers, in seconds. Counted only while the room is recorded, or has a listener or several users on stage." example:"1520"`
 
+	Exempted []rotunda.UserID `json:"exempted,omitempty" nullable:"false" doc:"Listeners who will have no loudness ceiling on stage. Hidden from the others."`
+
 	Raid *ViewRaid `json:"raid,omitempty" doc:"Set while raid protection is on. Requests to speak are then closed, whatever the policy says."`
 
 	StandIn StandIn `json:"standIn,omitzero" required:"false" doc:"Set if the host has the role only because the owner was away or was removed."`
@@ -253,6 +255,7 @@ func (s *State) ViewAs(r Reader) View {
 	s.viewMore(&v, u)
 	s.viewAdmission(&v, u)
 	s.viewRevoked(&v, u)
+	s.viewExempted(&v, u)
 	s.viewHandoffs(&v, u)
 	s.viewBackstage(&v)
 	s.viewAttendance(&v)

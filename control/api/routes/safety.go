@@ -26,7 +26,7 @@ func (a *routes) registerSafety() {
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Unsilence{User: in.User} })
 	api.Command(a, api.Operation{
 		ID: "exempt", Method: http.MethodPut, Path: one + "/exemption", Tag: tag, Summary: "Exempt a speaker from the loudness ceiling",
-		About: "The exemption ends when the speaker leaves the stage. Requires the host or co-host role.",
+		About: "The user need not be on stage yet. The exemption ends when they leave the stage or are removed. Requires the host or co-host role.",
 		Edge:  api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditModeration,
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Exempt{User: in.User, On: true} })
 	api.Command(a, api.Operation{
