@@ -48,6 +48,7 @@ type Config struct {
 	Rooms       int              // create this many small rooms on the node at URL and spread the listeners over them; 0: URL is a WHEP endpoint
 	Speakers    int              // with Rooms: speakers per room
 	Voices      [][]SpeechPacket // with Rooms: the audio that speakers send in a loop; one for all of them, or one for each speaker of a room
+	Callers     bool             // with Rooms: the host does not speak, so the loudness ceiling applies to every speaker
 	Room        string           // the room's API URL; if set, each listener is a guest with an event feed; empty: audio only
 	Wait        bool             // with Room: connect while the room is scheduled, and measure the time from its start to the first speech
 	Churn       float64          // with Room: listeners replaced per second

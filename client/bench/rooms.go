@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"sync"
 
@@ -17,14 +18,18 @@ import (
 type rooms struct {
 	*talk
 	base     string
-	creator  string // token that creates the rooms if guests may not
+	creator  string         // token that creates the rooms if guests may not
+	callers  bool           // see Config.Callers
+	feeds    sync.WaitGroup // of the hosts who do not speak
 	all      []smallRoom
 	audience *api.Client // the guest identity that all listeners share
 }
 
 type smallRoom struct {
 	id       rotunda.RoomID
-	speakers []*api.Client // the first one is the host
+	host     *api.Client
+	feed     io.Closer // keeps a host who does not speak in the room; otherwise nil
+	speakers []*api.Client
 }
 
 // newRooms returns nil if the run targets an existing room.
@@ -32,7 +37,7 @@ func newRooms(cfg Config) *rooms {
 	if cfg.Rooms == 0 {
 		return nil
 	}
-	return &rooms{base: cfg.URL, creator: cfg.Token, all: make([]smallRoom, cfg.Rooms), talk: newTalk(cfg)}
+	return &rooms{base: cfg.URL, creator: cfg.Token, callers: cfg.Callers, all: make([]smallRoom, cfg.Rooms), talk: newTalk(cfg)}
 }
 
 // speakers returns how many members of the crowd speak.
@@ -73,14 +78,23 @@ func (r *rooms) open(ctx context.Context, atOnce int) (err error) {
 }
 
 func (r *rooms) openOne(ctx context.Context, room *smallRoom) error {
-	host, err := api.SignIn(ctx, api.Target{Base: r.base}, "Speaker 1")
+	host, err := api.SignIn(ctx, api.Target{Base: r.base}, "Host")
 	if err != nil {
 		return err
 	}
 	if room.id, err = r.create(ctx, host); err != nil {
 		return fmt.Errorf("open a room: %w", err)
 	}
-	room.speakers = []*api.Client{host}
+	if room.host = host; r.callers {
+		res, err := host.Send(ctx, http.MethodGet, api.RoomPath(room.id, "/events?brief=true"), nil, "text/event-stream")
+		if err != nil {
+			return fmt.Errorf("follow a room's events: %w", err)
+		}
+		room.feed = res.Body
+		r.feeds.Go(func() { _, _ = io.Copy(io.Discard, res.Body) }) // until end closes it
+	} else {
+		room.speakers = []*api.Client{host}
+	}
 	for len(room.speakers) < r.perRoom {
 		guest, err := api.SignIn(ctx, api.Target{Base: r.base}, fmt.Sprintf("Speaker %d", len(room.speakers)+1))
 		if err == nil {
@@ -103,7 +117,7 @@ func (r *rooms) create(ctx context.Context, host *api.Client) (rotunda.RoomID, e
 	body := map[string]any{"title": "Load"}
 	err := host.Call(ctx, http.MethodPost, "/v1/rooms", body, &made)
 	if api.HasStatus(err, http.StatusForbidden) && r.creator != "" {
-		body["host"] = map[string]string{"id": string(host.User), "name": "Speaker 1"}
+		body["host"] = map[string]string{"id": string(host.User), "name": "Host"}
 		err = api.Connect(api.Target{Base: r.base, Token: r.creator}).Call(ctx, http.MethodPost, "/v1/rooms", body, &made)
 	}
 	if api.HasStatus(err, http.StatusForbidden) {
@@ -142,9 +156,13 @@ func (r *rooms) end(ctx context.Context) (failed int, example error) {
 		if room.id == "" {
 			continue
 		}
-		if err := room.speakers[0].Call(ctx, http.MethodDelete, api.RoomPath(room.id, ""), nil, nil); err != nil {
+		if err := room.host.Call(ctx, http.MethodDelete, api.RoomPath(room.id, ""), nil, nil); err != nil {
 			failed, example = failed+1, err
 		}
+		if room.feed != nil {
+			room.feed.Close()
+		}
 	}
+	r.feeds.Wait()
 	return failed, example
 }

@@ -19,6 +19,7 @@ func TestBenchRejectsBadTalkOptions(t *testing.T) {
 	}
 	for flags, want := range map[string]string{
 		"--talk conversation":                         "require --rooms",
+		"--rooms 1 --talk lively --loudness 20":       "between -60 and -5",
 		"--rooms 1 --noise":                           "require --talk",
 		"--rooms 1 --talk debate":                     "must be conversation, lively or monologue",
 		"--rooms 1 --talk Monologue --speakers 9":     "1 to 8",

@@ -18,6 +18,8 @@ const (
 	conversationRooms = 15
 	// librivox matches the speech in Debian's pocketsphinx-testdata: public domain recordings by LibriVox.
 	librivox = "/usr/share/pocketsphinx/test/data/librivox/*.wav"
+	// loudSpeech selects the loudest speech that the ceiling must not touch. The default is -23 LUFS.
+	loudSpeech = "--loudness=-20"
 )
 
 // conversations compares the CPU time of conversations with that of monologues. RUNS sets the number of rounds.
@@ -26,11 +28,12 @@ func conversations(ctx context.Context, root string) ([]figure, error) {
 	if err != nil {
 		return nil, err
 	}
-	var monologues, calm, lively, noisy []bench.Result
+	var monologues, calm, lively, noisy, loudMonologues, loud []bench.Result
 	for range runs {
 		_, err := pinned(ctx, root, func(ctx context.Context, _ string, m *mesh) ([]figure, error) {
 			return nil, errors.Join(converse(ctx, root, m, &monologues, "monologue"), converse(ctx, root, m, &calm, "conversation"),
-				converse(ctx, root, m, &lively, "lively"), converse(ctx, root, m, &noisy, "conversation", "--noise"))
+				converse(ctx, root, m, &lively, "lively"), converse(ctx, root, m, &noisy, "conversation", "--noise"),
+				converse(ctx, root, m, &loudMonologues, "monologue", loudSpeech), converse(ctx, root, m, &loud, "conversation", loudSpeech))
 		})
 		if err != nil {
 			return nil, err
@@ -38,6 +41,7 @@ func conversations(ctx context.Context, root string) ([]figure, error) {
 	}
 	return []figure{
 		compare("conversations", "≤ 2.05 × monologues", calm, "monologues", monologues),
+		compare("conversations at -20 LUFS", "≤ 2.05 × monologues", loud, "monologues", loudMonologues),
 		compare("lively conversations", "–", lively, "monologues", monologues),
 		compare("conversations with a noisy microphone", "–", noisy, "monologues", monologues),
 	}, nil
@@ -62,7 +66,7 @@ func converse(ctx context.Context, root string, m *mesh, results *[]bench.Result
 	return nil
 }
 
-// againstBaseline compares the lively conversations with those of the binary whose absolute path is BASELINE. Both nodes run at once
+// againstBaseline compares conversations at -20 LUFS with those of the binary whose absolute path is BASELINE. Both nodes run at once
 // on one core, so a change in the machine's speed affects them equally.
 func againstBaseline(ctx context.Context, root string) ([]figure, error) {
 	runs, err := number("RUNS", 5)
@@ -81,20 +85,20 @@ func againstBaseline(ctx context.Context, root string) ([]figure, error) {
 	if err := errors.Join(os.Mkdir(filepath.Join(other, "bin"), 0o700), os.Symlink(binary, filepath.Join(other, "bin", "rotunda"))); err != nil {
 		return nil, err
 	}
-	var lively, baseline []bench.Result
+	var loud, baseline []bench.Result
 	for range runs {
 		_, err := pinned(ctx, root, func(ctx context.Context, _ string, ours *mesh) ([]figure, error) {
 			return pinned(ctx, other, func(ctx context.Context, _ string, theirs *mesh) ([]figure, error) {
 				done := make(chan error)
-				go func() { done <- converse(ctx, root, theirs, &baseline, "lively") }()
-				return nil, errors.Join(converse(ctx, root, ours, &lively, "lively"), <-done)
+				go func() { done <- converse(ctx, root, theirs, &baseline, "conversation", loudSpeech) }()
+				return nil, errors.Join(converse(ctx, root, ours, &loud, "conversation", loudSpeech), <-done)
 			})
 		})
 		if err != nil {
 			return nil, err
 		}
 	}
-	return []figure{compare("lively conversations against the baseline", "≤ 0.8 × release 0.6.0", lively, "the baseline", baseline)}, nil
+	return []figure{compare("conversations at -20 LUFS against the baseline", "≤ 0.65 × release 0.7.0", loud, "the baseline", baseline)}, nil
 }
 
 // compare reports the median CPU share of a load, and its median ratio to a reference in the same round.

@@ -15,6 +15,7 @@ var published = map[string]string{
 	"Joins per second on one core":                        "egress: joins per second",
 	"Small rooms on one core":                             "small rooms on one core",
 	"15 conversations":                                    "15 conversations: CPU",
+	"15 conversations at -20 LUFS":                        "15 conversations at -20 LUFS: CPU",
 	"15 lively conversations":                             "15 lively conversations: CPU",
 	"15 conversations, each with a noisy microphone":      "15 conversations with a noisy microphone: CPU",
 	"A listener-hour in economy quality":                  "a listener-hour of continuous speech in economy quality",

@@ -27,12 +27,12 @@ func (m *Meter) Power() float64 {
 	if m == nil {
 		return 0
 	}
-	return m.meanAbove(relativeGate * m.meanAbove(0))
+	return meanAbove(m.powers[:], relativeGate*meanAbove(m.powers[:], 0))
 }
 
-func (m *Meter) meanAbove(gate float64) float64 {
+func meanAbove(powers []float32, gate float64) float64 {
 	sum, n := 0.0, 0
-	for _, p := range m.powers {
+	for _, p := range powers {
 		if float64(p) > gate {
 			sum, n = sum+float64(p), n+1
 		}

@@ -56,6 +56,7 @@ unless --speakers is set:
                 interjects for 0.5 s every 12 s
   lively        the same with turns of 4 s, and interjections of 0.25 s every 6 s
   monologue     one speaker talks, and the others have open, silent microphones
+These speakers are below co-host, so the loudness ceiling applies to them.
 The speech is synthetic unless --speech names WAV files. Use a --duration of 24s to cover every turn.
 
 Result fields:
@@ -138,8 +139,9 @@ func runBench(ctx context.Context, t *cli.Terminal, link string, o benchOptions)
 			return err
 		}
 		o.Voices, o.Listeners, o.Hands, o.Churn = voices, o.Listeners*o.Rooms, 0, 0
+		o.Callers = o.talk.given()
 	} else if o.talk.given() {
-		return cli.Usagef("--talk, --noise and --speech require --rooms")
+		return cli.Usagef("--talk, --noise, --speech and --loudness require --rooms")
 	}
 	o.URL = link
 	if err := o.Validate(); err != nil { // before anybody is asked for a token
