@@ -34,6 +34,8 @@ type Config struct {
 	// streams, a few times a second each while they change; the parts come from other nodes and may be anything. Nil: this
 	// node hands no notes on.
 	Sum func(parts [][]byte) []byte
+	// Urgent reports whether a change of a part is passed on at once, instead of with the next periodic sum. It must not block, and may be nil.
+	Urgent func(before, after []byte) bool
 	// Join makes one answer to a question of several, at most AnswerMax octets: those of this node and of nodes below it,
 	// which may have been joined before, and may be of the same node twice. ok is false where one of the parts is no answer.
 	// It may be called concurrently. Nil: this node joins none.

@@ -77,6 +77,7 @@ type Mesh struct {
 	asking   asking
 	confided map[relay.Port]map[wire.Alias]rotunda.RoomID // the subscriptions of edges to confidential rooms
 	planted  chan struct{}                                // capacity 1, a token when sumUp has not looked since a tree was made; never closed
+	urgent   chan struct{}                                // capacity 1; holds a token after an urgent change of a part
 
 	audiences map[rotunda.RoomID]int
 	rankedAt  time.Time
@@ -91,8 +92,8 @@ func New(cfg Config) (*Mesh, error) {
 		cfg: cfg, log: cfg.Logger, metrics: cfg.Metrics, wake: make(chan struct{}, 1), core: relay.New(cfg.Self.ID),
 		peers: map[rotunda.NodeID]*peer{}, ports: map[relay.Port]*link.Link{}, pubs: map[relay.Key]*Publication{},
 		wants: map[relay.Key]*want{}, takers: map[*relay.Stream]*want{}, due: map[*want]struct{}{},
-		disturbed: make(chan struct{}, 1),
-		floods:    map[uint8]*flood.Core{}, heard: map[uint8]func(rotunda.NodeID, []byte){}, trees: map[relay.Key]*tree{}, planted: make(chan struct{}, 1),
+		disturbed: make(chan struct{}, 1), urgent: make(chan struct{}, 1),
+		floods: map[uint8]*flood.Core{}, heard: map[uint8]func(rotunda.NodeID, []byte){}, trees: map[relay.Key]*tree{}, planted: make(chan struct{}, 1),
 		asking: newAsking(cfg.Self.ID), confided: map[relay.Port]map[wire.Alias]rotunda.RoomID{},
 	}
 	if m.log == nil {

@@ -48,7 +48,16 @@ func (s *Subscription) Report(part []byte) {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
 	if w := s.m.wants[s.key]; w != nil && slices.Contains(w.subs, s) {
-		s.m.tree(s.key).report(s, part)
+		t := s.m.tree(s.key)
+		s.m.expedite(t.own, part)
+		t.report(s, part)
+	}
+}
+
+// expedite wakes sumUp if the change of a part is urgent. The caller holds m.mu.
+func (m *Mesh) expedite(before, after []byte) {
+	if m.cfg.Urgent != nil && m.cfg.Urgent(before, after) {
+		wait.Notify(m.urgent)
 	}
 }
 
@@ -122,6 +131,7 @@ func (m *Mesh) rising(port relay.Port, msg wire.Up) {
 		return
 	}
 	t.stale = true
+	m.expedite(t.parts[from], msg.Payload)
 	if len(msg.Payload) == 0 {
 		delete(t.parts, from)
 		return
@@ -187,6 +197,7 @@ func (m *Mesh) sumUp(ctx context.Context) error {
 			return nil
 		case <-m.planted:
 			continue
+		case <-m.urgent:
 		case <-due:
 		}
 		for k, parts := range m.staleTrees() {
