@@ -15,6 +15,7 @@ import (
 	"rotunda/node/pki"
 	"rotunda/node/rooms"
 	"rotunda/node/rooms/audience"
+	"rotunda/node/rooms/presence"
 )
 
 // openMesh opens the cascade and gossip, and creates what tracks the other nodes.
@@ -40,7 +41,7 @@ func (n *Node) openMesh() error {
 			Label: n.cfg.Gossip.Label, Seeds: n.cfg.Gossip.Seeds, MoreSeeds: func() []string { return n.settings.Load().cfg.Gossip.Seeds },
 			Hold: n.unique.Cleared(),
 		},
-		Delay: delay, Sum: audience.MergeAggregates, Join: rooms.JoinAnswers, Answer: n.answerAsRelay, Fence: n.residencyOf,
+		Delay: delay, Sum: audience.MergeAggregates, Urgent: presence.AddsBlast, Join: rooms.JoinAnswers, Answer: n.answerAsRelay, Fence: n.residencyOf,
 		Core: n.coreOfEdge, Serves: n.edgeServes, EdgeFloods: floods.ToEdges(),
 		Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
 	})

@@ -72,8 +72,13 @@ func TestSpeakAndListen(t *testing.T) {
 	if len(rewound) > 22*pcm.Rate {
 		t.Errorf("--rewind 20s wrote %d s, want at most 22 s", len(rewound)/pcm.Rate)
 	}
-	if loudest := loudestTone(got, 880); loudest < toneAmplitude*.8 || loudest > 2*toneAmplitude {
+	if loudest := loudestTone(got, 880); loudest < toneAmplitude*.8 {
 		t.Errorf("the guest's tone is heard at %.2f, want about %v", loudest, toneAmplitude)
+	}
+	for x, window := got, pcm.Rate*4/10; len(x) >= window; x = x[pcm.Rate/10:] { // the ceiling applies to 400 ms
+		if a := pcm.ToneAmplitude(x[:window], 880); a > 2*toneAmplitude {
+			t.Errorf("the guest's tone is heard at %.2f, want at most %v", a, 2*toneAmplitude)
+		}
 	}
 }
 

@@ -123,18 +123,18 @@ func (s *sideRoom) keepListening(u *User) {
 }
 
 // decodeHeard returns the audio of each session of keepListening, by a description of the session.
-func (s *sideRoom) decodeHeard() map[string][]float32 {
+func (s *sideRoom) decodeHeard(channels int) map[string][]float32 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := map[string][]float32{}
 	for _, heard := range s.heard {
-		decoder, err := opus.NewDecoder()
+		decoder, err := opus.Codecs().NewDecoder(channels)
 		s.check(err)
 		name := fmt.Sprintf("the session on %s from %s", heard.node, clock(heard.packets[0].Arrival))
-		var samples [opus.SamplesMax]float32
+		var samples [2 * opus.SamplesMax]float32
 		for _, p := range heard.ordered() {
-			if n, err := decoder.Decode(p.Payload, samples[:]); err == nil {
-				all[name] = append(all[name], samples[:n]...)
+			if n, err := decoder.Decode(p.Payload, samples[:channels*opus.SamplesMax]); err == nil {
+				all[name] = append(all[name], samples[:channels*n]...)
 			}
 		}
 	}
@@ -173,7 +173,7 @@ func (s *sideRoom) backstage() (check func()) {
 	})
 	return func() {
 		s.end()
-		audio := s.decodeHeard()
+		audio := s.decodeHeard(1)
 		if len(audio) == 0 && !s.isDisturbed(s.began, unreachable|logDown) {
 			s.t.Error("no listener has heard the side room after its start")
 		}
@@ -288,9 +288,8 @@ func (s *sideRoom) interpretation() (check func()) {
 	}
 }
 
-// loudCaller checks invariant 11. The guest sends a signal at full scale, and claims that it is quiet.
+// loudCaller checks invariant 11. The guest sends noise, a tone or speech at full scale, and claims that it is quiet.
 func (s *sideRoom) loudCaller() (check func()) {
-	const ceilingLUFS = -14
 	s.id = s.owner.CreateRoom()
 	s.guest.JoinStage(s.id, s.owner)
 	_, blast := ceilingtest.Blast(s.random, s.random.IntN(ceilingtest.Kinds), 50)
@@ -301,13 +300,9 @@ func (s *sideRoom) loudCaller() (check func()) {
 	s.keepListening(s.owner)
 	return func() {
 		s.end()
-		for name, mono := range s.decodeHeard() {
-			stereo := make([]float32, 0, 2*len(mono))
-			for _, v := range mono {
-				stereo = append(stereo, v, v)
-			}
-			if got := ceilingtest.Loudest(stereo); got > ceilingLUFS {
-				s.t.Errorf("%s reaches %.1f LUFS, want at most %d", name, got, ceilingLUFS)
+		for name, stereo := range s.decodeHeard(2) {
+			if got := ceilingtest.Loudest(stereo); !got.Within(ceilingtest.Ceiling) {
+				s.t.Errorf("%s reaches %v, want at most %v", name, got, ceilingtest.Ceiling)
 			}
 		}
 	}

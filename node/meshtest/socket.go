@@ -37,6 +37,7 @@ type socketMessage struct {
 	}
 	State     SocketState
 	Reconnect struct{ URL string }
+	Error     struct{ Code string }
 	Stop      struct{ Reason string }
 }
 
@@ -51,6 +52,7 @@ type Socket struct {
 	state     SocketState
 	Audio     map[string][]float32 // by tag
 	Reconnect string
+	Errors    []string // the codes of error events
 	stopped   string
 	onAudio   func(tag string, samples []float32)
 }
@@ -125,6 +127,8 @@ func (s *Socket) receive(msg socketMessage) {
 		s.state = msg.State
 	case "reconnect":
 		s.Reconnect = msg.Reconnect.URL
+	case "error":
+		s.Errors = append(s.Errors, msg.Error.Code)
 	case "stop":
 		s.stopped = msg.Stop.Reason
 	}

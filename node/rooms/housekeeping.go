@@ -46,7 +46,7 @@ func (r *server) housekeep(now time.Time) time.Time {
 		return time.Time{}
 	}
 	a := &r.housekeeping
-	r.audience.SetLimited(r.limitedSpeakers(now))
+	r.reportLoudness(now)
 	r.audience.Tick(now)
 	r.enforced.settle(now)
 	for _, d := range *r.receivers.deliveries.Load() {

@@ -50,6 +50,7 @@ type mic struct {
 	timer     *time.Timer    // calls gate.Tick; nil until a packet has to wait
 	meter     *ceiling.Meter // nil unless the gate is open and the loudness ceiling applies
 	decoded   *decodedCache  // the room's; set with meter
+	monitor   ceiling.Monitor
 	uplink    uplinkMeter
 	refused   bool // the session is being closed, because its audio is unusable
 	session   micSession
@@ -145,7 +146,7 @@ func (m *mic) Frame(f *rotunda.Frame, spoken time.Time) {
 
 // measure sets the loudness of a frame, and offers its audio to the mixer. The caller holds m.mu.
 func (m *mic) measure(f *rotunda.Frame) {
-	if m.meter.Measure(f); m.backstage != nil {
+	if m.monitor.Add(m.now, f, m.meter.Measure(f)); m.backstage != nil {
 		m.meter.Interrupt() // the decoder's state can still hold audio from backstage
 	}
 	if samples, pitch := m.meter.Audio(); samples != nil {

@@ -18,8 +18,9 @@ const micRetry = 500 * time.Millisecond
 // socketMicSession is one microphone session of a socket. A socket opens a new one each time its user comes on stage.
 type socketMicSession struct {
 	ending
-	id        string
-	connected chan struct{} // already closed
+	id         string
+	connected  chan struct{} // already closed
+	reportLoud func()        // advises the client to lower its volume
 }
 
 func (s *socketMicSession) ID() string                 { return s.id }
@@ -115,7 +116,7 @@ func (s *Socket) maintainMic(state *room.State) {
 		sp.retry = time.After(micRetry)
 		return
 	}
-	sp.session = &socketMicSession{id: s.ID(), connected: make(chan struct{})}
+	sp.session = &socketMicSession{id: s.ID(), connected: make(chan struct{}), reportLoud: s.session.ReportLoud}
 	sp.session.begin()
 	close(sp.session.connected)
 	sp.opened, sp.unmutes = time.Now(), sp.unmutes || unmutesAtStart(state, user)

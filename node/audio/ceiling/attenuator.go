@@ -4,15 +4,17 @@ import (
 	"math"
 
 	"rotunda"
-	"rotunda/node/audio/loudness"
 	"rotunda/node/audio/mix"
 	"rotunda/node/audio/opus"
+	"rotunda/node/audio/opus/packet"
 	"rotunda/node/audio/pcm"
 )
 
 const (
-	// bitrate is that of limited audio, which is mono.
-	bitrate = 48_000
+	// bitrate is that of limited audio in mono, and stereoBitrate that in stereo.
+	bitrate, stereoBitrate = 48_000, 80_000
+	// peakMax is the square of the largest sample of limited audio, -4 dBFS. The codec adds to it.
+	peakMax = .4
 	// primeFrames is the number of earlier packets that bring a new decoder up to date.
 	primeFrames = 4
 	// fallSamples is the length of the ramp to a lower gain, 1 ms. A higher gain is reached at the end of the frame.
@@ -21,7 +23,7 @@ const (
 
 // attenuator re-encodes a stream at a lower volume. It has codecs only while it does.
 type attenuator struct {
-	recent [primeFrames][]byte // a ring of the packets that passed unchanged
+	recent [primeFrames][]byte // a ring of the original packets
 	oldest int
 	*codecs
 }
@@ -29,13 +31,18 @@ type attenuator struct {
 type codecs struct {
 	decoder   mix.Decoder
 	encoder   mix.Encoder
-	filter    loudness.Weighting // has received the output
-	amplitude float32            // the gain at the end of the last frame
-	samples   [frameSamples]float32
+	filter    scale     // has received the output
+	amplitude float32   // the gain at the end of the last frame
+	samples   []float32 // one frame, with the codecs' channels
 	packet    [rotunda.PayloadMax]byte
 }
 
-// remember keeps a packet that passes unchanged.
+// pass keeps a packet that passes unchanged, and releases the codecs.
+func (a *attenuator) pass(payload []byte) {
+	a.codecs = nil
+	a.remember(payload)
+}
+
 func (a *attenuator) remember(payload []byte) {
 	a.recent[a.oldest] = append(a.recent[a.oldest][:0], payload...)
 	a.oldest = (a.oldest + 1) % primeFrames
@@ -44,23 +51,23 @@ func (a *attenuator) remember(payload []byte) {
 // before returns the packet that was remembered n calls ago, for n from 1 to primeFrames.
 func (a *attenuator) before(n int) []byte { return a.recent[(a.oldest+primeFrames-n)%primeFrames] }
 
-func (a *attenuator) stop() { a.codecs = nil }
-
 // start creates the codecs, and primes the decoder.
-func (a *attenuator) start() (err error) {
-	c := &codecs{amplitude: 1}
-	if c.decoder, err = opus.Codecs().NewDecoder(1); err != nil {
+func (a *attenuator) start(stereo bool) (err error) {
+	channels, rate := 1, bitrate
+	if stereo {
+		channels, rate = 2, stereoBitrate
+	}
+	c := &codecs{amplitude: 1, samples: make([]float32, channels*frameSamples)}
+	if c.decoder, err = opus.Codecs().NewDecoder(channels); err != nil {
 		return err
 	}
-	if c.encoder, err = opus.Codecs().NewEncoder(1, bitrate); err != nil {
+	if c.encoder, err = opus.Codecs().NewEncoder(channels, rate); err != nil {
 		return err
 	}
 	// Listeners' decoders have the state of the original, or of another node's encoder, and would predict the wrong energy from it.
 	c.encoder.Independent(true)
 	for i := range primeFrames {
-		p := &a.recent[(a.oldest+i)%primeFrames]
-		_, _ = c.decoder.Decode(*p, c.samples[:]) // a missing or corrupt packet is skipped
-		*p = (*p)[:0]
+		_, _ = c.decoder.Decode(a.before(primeFrames-i), c.samples) // a missing or corrupt packet is skipped
 	}
 	a.codecs = c
 	return nil
@@ -69,29 +76,32 @@ func (a *attenuator) start() (err error) {
 // replace sets the payload and the level of f to its audio with a power gain, or quieter if that would exceed powerMax. It returns
 // the new power, and reports whether the frame could be re-encoded.
 func (a *attenuator) replace(f *rotunda.Frame, gain, powerMax float64) (power float64, ok bool) {
-	if a.codecs == nil && a.start() != nil {
+	info, err := packet.Parse(f.Payload)
+	if err != nil || (a.codecs == nil || info.Stereo && len(a.samples) == frameSamples) && a.start(info.Stereo) != nil {
 		return 0, false
 	}
-	x := a.samples[:]
-	if n, err := a.decoder.Decode(f.Payload, x); err != nil || n != len(x) {
-		return 0, false
-	}
-	if p := pcm.Power(x); math.IsNaN(p) || math.IsInf(p, 0) { // it would stay in the decoder's state
-		a.stop()
+	a.remember(f.Payload)
+	x := a.samples
+	if n, err := a.decoder.Decode(f.Payload, x); err != nil || n != frameSamples {
 		return 0, false
 	}
 	a.ramp(float32(math.Sqrt(gain)))
 	// This decoder's output is measured again, because it can differ from the Meter's after a loss.
 	filter := a.filter
-	if power = 2 * filter.Power(x, 1); power > powerMax {
-		scale := float32(math.Sqrt(powerMax / power))
-		for i := range x {
-			x[i] *= scale
-		}
-		a.amplitude, filter = a.amplitude*scale, a.filter
-		power = 2 * filter.Power(x, 1)
+	r := filter.read(x)
+	if r == invalid { // it would stay in the decoder's state
+		*a = attenuator{}
+		return 0, false
 	}
-	a.filter = filter
+	if r.power > powerMax || r.peak > peakMax {
+		factor := float32(math.Sqrt(min(powerMax/r.power, peakMax/r.peak)))
+		for i := range x {
+			x[i] *= factor
+		}
+		a.amplitude, filter = a.amplitude*factor, a.filter
+		r = filter.read(x)
+	}
+	a.filter, power = filter, r.power
 	n, err := a.encoder.Encode(x, a.packet[:])
 	if err != nil || n <= 0 {
 		return 0, false
@@ -102,9 +112,9 @@ func (a *attenuator) replace(f *rotunda.Frame, gain, powerMax float64) (power fl
 
 // ramp multiplies the samples by a gain that moves from the previous one to amplitude.
 func (c *codecs) ramp(amplitude float32) {
-	over := frameSamples
+	over := len(c.samples)
 	if amplitude < c.amplitude*.9 {
-		over, c.amplitude = fallSamples, min(c.amplitude, 2*amplitude) // the start of a blast must not pass
+		over, c.amplitude = fallSamples*over/frameSamples, min(c.amplitude, 2*amplitude) // the start of a blast must not pass
 	}
 	for i := range c.samples {
 		c.samples[i] *= c.amplitude + (amplitude-c.amplitude)*min(1, float32(i+1)/float32(over))

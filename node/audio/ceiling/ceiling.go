@@ -1,8 +1,8 @@
-// Package ceiling keeps a speaker's audio below -14 LUFS in any 400 ms.
+// Package ceiling keeps a speaker's audio below -10 LUFS over 400 ms, and below -14 LUFS over 3 s.
 //
-// The speaker's node measures each frame with a [Meter], and sends the result with the unchanged frame. Whatever plays the
-// frames passes them through a [Limiter], which re-encodes only those of a speaker who is too loud. The limiters of one room
-// share a [Group], which bounds their sum.
+// The speaker's node measures each frame with a [Meter], and sends the result with the unchanged frame. Its [Monitor] decides whether to
+// notify the speaker or the host. Whatever plays the frames passes them through a [Limiter], which re-encodes only those of a speaker who
+// is too loud. The limiters of one room share a [Group], which keeps their sum within 3 dB of the ceiling.
 //
 // Loudness is measured as in ITU-R BS.1770 on two channels, because players send mono audio to both.
 package ceiling
@@ -43,3 +43,6 @@ func loudnessOf(power float64) uint8 {
 var pausePower = powerOf(-40)
 
 const frameSamples = rotunda.FrameTicks
+
+// framesBetween returns the number of frames from one timestamp to another.
+func framesBetween(from, to uint32) int64 { return int64(int32(to-from) / frameSamples) }

@@ -2,6 +2,8 @@ package ceiling_test
 
 import (
 	"bytes"
+	"cmp"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -26,46 +28,86 @@ func must[T any](v T, err error) T {
 
 // result holds the audio that a listener receives from some speakers.
 type result struct {
-	loudest, late float64 // of the sum, in LUFS; late ignores the first 400 ms
-	changed       []int   // frames of each speaker that were replaced or dropped
-	limited       []rotunda.SSRC
+	loudest         ceilingtest.Loudness // of the sum
+	stereo          []float32
+	changed         []int // frames of each speaker that were replaced or dropped
+	advised, marked []int // the number of frames until each speaker is first reported as loud and as a blast, or 0
+	markedAtEnd     bool
 }
 
-// play measures, limits, decodes and sums the speakers' packets. A nil packet is lost before the speaker's node.
+func (r result) String() string {
+	return fmt.Sprintf("%v, changed %v, advised after %v, marked after %v", r.loudest, r.changed, r.advised, r.marked)
+}
+
+// after measures the audio after a number of frames.
+func (r result) after(frames int) ceilingtest.Loudness {
+	return ceilingtest.Loudest(r.stereo[2*opus.FrameSamples*frames:])
+}
+
+// play measures, limits, decodes and sums the speakers' packets. A nil packet is lost before the speaker's node, and an empty one is omitted
+// without a gap in the sequence numbers. Like a browser, the listener fills either gap from the next packet's error correction.
 func play(speakers ...[][]byte) (r result) {
 	var group ceiling.Group
-	sum, samples := make([]float32, 2*opus.FrameSamples*len(speakers[0])), make([]float32, 2*opus.FrameSamples)
-	var steps []func(n int)
-	r.changed = make([]int, len(speakers))
+	var steps []func(n int, now time.Time)
+	r.changed, r.advised, r.marked = make([]int, len(speakers)), make([]int, len(speakers)), make([]int, len(speakers))
+	received := make([][][]byte, len(speakers))
 	for i, packets := range speakers {
-		meter, limiter, decoder := new(ceiling.Meter), group.NewLimiter(rotunda.SSRC(i+1), ""), must(opus.Codecs().NewDecoder(2))
-		steps = append(steps, func(n int) {
-			var f *rotunda.Frame
-			if packets[n] != nil {
-				sent := frame(n, packets[n])
-				meter.Measure(sent)
-				if f = limiter.Limit(start.Add(time.Duration(n)*rotunda.FrameDuration), sent); f == nil || !bytes.Equal(f.Payload, packets[n]) {
-					r.changed[i]++
+		meter, monitor, limiter, omitted := new(ceiling.Meter), new(ceiling.Monitor), group.NewLimiter(rotunda.SSRC(i+1), ""), rotunda.Seq(0)
+		received[i] = make([][]byte, len(speakers[0]))
+		steps = append(steps, func(n int, now time.Time) {
+			if len(packets[n]) == 0 {
+				if packets[n] != nil {
+					omitted++
 				}
+				return
 			}
-			if f == nil {
-				must(decoder.Conceal(samples))
-			} else {
-				must(decoder.Decode(f.Payload, samples))
+			f := frame(n, packets[n])
+			f.Seq -= omitted
+			monitor.Add(now, f, meter.Measure(f))
+			if f = limiter.Limit(now, f); f != nil {
+				received[i][n] = bytes.Clone(f.Payload)
 			}
-			for k, v := range samples {
-				sum[n*len(samples)+k] += v
+			if !bytes.Equal(received[i][n], packets[n]) {
+				r.changed[i]++
+			}
+			if monitor.Loud(now) {
+				r.advised[i] = cmp.Or(r.advised[i], n+1)
+			}
+			if r.markedAtEnd = monitor.Blast(now); r.markedAtEnd {
+				r.marked[i] = cmp.Or(r.marked[i], n+1)
 			}
 		})
 	}
 	for n := range speakers[0] {
 		for _, step := range steps {
-			step(n)
+			step(n, start.Add(time.Duration(n)*rotunda.FrameDuration))
 		}
 	}
-	r.loudest, r.late = ceilingtest.Loudest(sum), ceilingtest.Loudest(sum[20*len(samples):])
-	r.limited = group.Limited(start.Add(time.Duration(len(speakers[0])) * rotunda.FrameDuration))
+	r.stereo = decode(received...)
+	r.loudest = ceilingtest.Loudest(r.stereo)
 	return r
+}
+
+// decode returns the sum of some streams in stereo.
+func decode(streams ...[][]byte) []float32 {
+	sum, samples := make([]float32, 2*opus.FrameSamples*len(streams[0])), make([]float32, 2*opus.FrameSamples)
+	for _, packets := range streams {
+		decoder := must(opus.NewStereoDecoder())
+		for n, p := range packets {
+			switch {
+			case len(p) > 0:
+				must(decoder.Decode(p, samples))
+			case n+1 < len(packets) && len(packets[n+1]) > 0:
+				must(decoder.DecodeLost(packets[n+1], samples))
+			default:
+				must(decoder.Conceal(samples))
+			}
+			for k, v := range samples {
+				sum[n*len(samples)+k] += v
+			}
+		}
+	}
+	return sum
 }
 
 func frame(n int, payload []byte) *rotunda.Frame {
@@ -81,144 +123,218 @@ func measured(packets [][]byte) (frames []*rotunda.Frame) {
 	return frames
 }
 
-// speech returns synthetic speech whose loudest 400 ms have the given loudness.
-func speech(seed uint64, lufs float64) [][]byte {
-	return must(ceilingtest.Encode(opus.EncoderConfig{Application: opus.LowDelay, Bitrate: 64000}, speechSamples(seed, lufs)))
+var (
+	browser = opus.EncoderConfig{Complexity: 2}
+	celt    = opus.EncoderConfig{Application: opus.LowDelay, Bitrate: 64000, Complexity: 1}
+)
+
+func encode(config opus.EncoderConfig, audio []float32) [][]byte {
+	return must(ceilingtest.Encode(config, audio))
 }
 
-func speechSamples(seed uint64, lufs float64) []float32 {
-	x := pcm.Speech(seed, 3*pcm.Rate)
-	var stereo []float32
-	for _, v := range x {
-		stereo = append(stereo, v, v)
-	}
-	gain := float32(math.Pow(10, (lufs-ceilingtest.Loudest(stereo))/20))
-	for i := range x {
-		x[i] *= gain
-	}
+// speech returns 3 s of a recording with a loudness on one channel.
+func speech(voice int, lufs float64) [][]byte {
+	return encode(celt, ceilingtest.Speech(voice, lufs)[:3*pcm.Rate])
+}
+
+func tone(hertz, amplitude float64, seconds int) []float32 {
+	x := make([]float32, seconds*pcm.Rate)
+	(&pcm.Tone{Hertz: hertz, Amplitude: amplitude}).Fill(x)
 	return x
 }
 
-func TestLoudSpeakersStayBelowTheCeiling(t *testing.T) {
-	for seed := range uint64(24) {
+func noise(frames int) [][]byte {
+	_, packets := ceilingtest.Blast(rand.New(rand.NewPCG(1, 1)), 0, frames)
+	return packets
+}
+
+func TestBlastsAreLimitedAndMarked(t *testing.T) {
+	for seed := range uint64(3 * ceilingtest.Kinds) {
 		rng := rand.New(rand.NewPCG(seed, 0))
-		name, packets := ceilingtest.Blast(rng, int(seed), 75)
-		if seed%3 == 2 {
+		name, packets := ceilingtest.Blast(rng, int(seed), 50)
+		within := 30
+		if seed%ceilingtest.Kinds == 2 || ceilingtest.Loudest(decode(packets)).Momentary < -6 { // it resembles laughter, unless it persists
+			within = 650
+		}
+		if packets = slices.Repeat(packets, max(4, within/50)); seed < ceilingtest.Kinds {
 			name += " with loss"
-			for range 15 {
+			for range len(packets) / 5 {
 				packets[rng.IntN(len(packets))] = nil
 			}
 		}
-		if r := play(packets); r.loudest > -14 || r.loudest < -24 || len(r.limited) != 1 {
-			t.Errorf("seed %d, %s: %.1f LUFS, and %v are reported; want -24 to -14 LUFS, and the speaker", seed, name, r.loudest, r.limited)
+		r := play(packets)
+		if late := r.after(50); !r.loudest.Within(ceilingtest.Ceiling) || late.Momentary < -24 || late.ShortTerm > -17 {
+			t.Errorf("seed %d, %s: %v, later %v; want the ceiling, and then the level of speech", seed, name, r, late)
+		}
+		if r.marked[0] == 0 || r.marked[0] > within {
+			t.Errorf("seed %d, %s: %v; want a mark within %d frames", seed, name, r, within)
 		}
 	}
 }
 
-func TestLoudSpeakersShareTheCeiling(t *testing.T) {
-	var different, same [][][]byte
+func TestWeakBlastsStayBelowTheCeiling(t *testing.T) {
+	for _, amplitude := range []float64{.205, .215, .24, .32, .45} {
+		weak := encode(celt, tone(500, amplitude, 4))
+		if r := play(weak); !r.loudest.Within(ceilingtest.Ceiling) || r.after(180).Momentary < -24 {
+			t.Errorf("amplitude %v: %v", amplitude, r)
+		}
+		if r := play(weak[:75], noise(75)); !r.loudest.Within(ceilingtest.Together) {
+			t.Errorf("amplitude %v beside a blast: %v", amplitude, r)
+		}
+	}
+}
+
+func TestCallersShareTheCeiling(t *testing.T) {
+	var different, same, weak [][][]byte
 	for i := range 5 {
-		_, packets := ceilingtest.Blast(rand.New(rand.NewPCG(1, uint64(i))), i, 75)
-		different = append(different, packets)
-		same = append(same, different[0])
+		_, packets := ceilingtest.Blast(rand.New(rand.NewPCG(1, uint64(i))), i, 50)
+		different = append(different, slices.Repeat(packets, 3))
+		same, weak = append(same, different[0]), append(weak, encode(celt, tone(float64(300+110*i), .17, 6)))
 	}
-	for name, speakers := range map[string][][][]byte{"different": different, "the same": same} {
-		if r := play(speakers...); r.loudest > -14 || r.late < -32 || len(r.limited) != 5 {
-			t.Errorf("five speakers with %s audio: %+v; want -32 to -14 LUFS, and all reported", name, r)
+	for name, speakers := range map[string][][][]byte{"different": different, "the same": same, "weak": weak} {
+		if r := play(speakers...); !r.loudest.Within(ceilingtest.Together) || r.after(100).Momentary < -24 {
+			t.Errorf("five speakers with %s audio: %v; want at most %v", name, r, ceilingtest.Together)
 		}
 	}
-}
-
-func TestSpeakersJustBelowTheCeilingCannotAddUp(t *testing.T) {
-	var speakers [][][]byte
-	for i := range 5 {
-		x := make([]float32, 6*pcm.Rate)
-		(&pcm.Tone{Hertz: float64(300 + 110*i), Amplitude: .17}).Fill(x)
-		speakers = append(speakers, must(ceilingtest.Encode(opus.EncoderConfig{Application: opus.LowDelay}, x)))
-	}
-	if r := play(speakers[:2]...); slices.Max(r.changed) > 0 {
-		t.Errorf("two speakers: %+v; want no change", r)
-	}
-	if r := play(speakers...); r.loudest > -10.5 {
-		t.Errorf("five speakers: %+v; want at most -10.5 LUFS", r)
+	if r := play(weak[:2]...); slices.Max(r.changed) > 0 {
+		t.Errorf("two speakers: %v; want no change", r)
 	}
 }
 
-// The first caller's frames are below shoutPower, so they are limited early only because the second caller is.
-func TestCallerBesideABlastCannotUseUpTheWindow(t *testing.T) {
-	x := make([]float32, pcm.Rate)
-	(&pcm.Tone{Hertz: 500, Amplitude: .4}).Fill(x[pcm.Rate/2:])
-	_, blast := ceilingtest.Blast(rand.New(rand.NewPCG(1, 1)), 0, 50)
-	if r := play(must(ceilingtest.Encode(opus.EncoderConfig{Application: opus.LowDelay}, x)), blast); r.loudest > -14 {
-		t.Errorf("got %+v, want at most -14 LUFS", r)
-	}
+// startsAsBlast reports whether a decoder that starts at the first frame that is limited would play the original above the ceiling.
+func startsAsBlast(packets [][]byte) bool {
+	limiter := new(ceiling.Group).NewLimiter(1, "")
+	n := slices.IndexFunc(measured(packets), func(f *rotunda.Frame) bool { return limiter.Limit(start, f) != f })
+	return !ceilingtest.Loudest(decode(packets[n:min(n+20, len(packets))])).Within(ceilingtest.Ceiling)
 }
 
-// The first caller's frames are below loudPower. It is too loud alone, and later starts again together with a blast.
-func TestWeakBlastsShareTheCeilingWhenRepeated(t *testing.T) {
-	_, blast := ceilingtest.Blast(rand.New(rand.NewPCG(1, 1)), 0, 40)
-	for _, amplitude := range []float64{.24, .28, .32} {
-		x := make([]float32, 5*pcm.Rate)
-		(&pcm.Tone{Hertz: 500, Amplitude: amplitude}).Fill(x[:pcm.Rate*4/5])
-		copy(x[pcm.Rate*21/5:], x)
-		weak := must(ceilingtest.Encode(opus.EncoderConfig{Application: opus.LowDelay}, x))
-		strong := slices.Repeat([][]byte{opus.Silence()}, len(weak))
-		copy(strong[len(strong)-len(blast):], blast)
-		if r := play(weak, strong); r.loudest > -14 || len(r.limited) != 2 {
-			t.Errorf("amplitude %v: %+v; want at most -14 LUFS, and both reported", amplitude, r)
-		}
-	}
-}
-
-// Peaks that are limited as a precaution are not reported, and the precaution ends 30 s after a shout.
-func TestPrecautionEnds(t *testing.T) {
-	var group ceiling.Group
-	limiter, start := group.NewLimiter(1, ""), time.Unix(1e9, 0)
-	x := make([]float32, 2*pcm.Rate)
-	(&pcm.Tone{Hertz: 500, Amplitude: .4}).Fill(x[:3*rotunda.FrameTicks])
-	peak := measured(must(ceilingtest.Encode(opus.EncoderConfig{Application: opus.LowDelay}, x)))
-	_, blast := ceilingtest.Blast(rand.New(rand.NewPCG(1, 1)), 0, 50)
-	var changed, reported time.Duration
-	for i, original := range slices.Concat(measured(blast), slices.Repeat(peak, 20)) {
-		f, at := *original, time.Duration(i)*rotunda.FrameDuration
-		f.Timestamp = uint32(i * rotunda.FrameTicks)
-		if limiter.Limit(start.Add(at), &f) != &f {
-			changed = at
-		}
-		if len(group.Limited(start.Add(at))) > 0 {
-			reported = at
-		}
-	}
-	if changed < 28*time.Second || changed > 34*time.Second || reported > 5*time.Second {
-		t.Errorf("frames were changed until %v and reported until %v, want about 31 s and 4 s", changed, reported)
-	}
-}
-
+// The only exception is an onset in CELT that a new listener would hear above the ceiling.
 func TestSpeechIsUntouched(t *testing.T) {
-	_, blast := ceilingtest.Blast(rand.New(rand.NewPCG(1, 1)), 0, 150)
-	if r := play(speech(1, -15), speech(2, -15)); slices.Max(r.changed) > 0 || len(r.limited) > 0 {
-		t.Errorf("crosstalk at -15 LUFS: %+v; want no change", r)
+	for voice := range ceilingtest.Voices {
+		for _, config := range []opus.EncoderConfig{browser, celt} {
+			packets := encode(config, ceilingtest.Speech(voice, -20))
+			if r := play(packets); r.advised[0] > 0 || r.changed[0] > 0 && (config != celt || r.changed[0] > 100 || !startsAsBlast(packets)) {
+				t.Errorf("voice %d, application %d: %v; want no change", voice, config.Application, r)
+			}
+		}
 	}
-	if r := play(speech(1, -15), blast); r.changed[0] > 0 || !slices.Equal(r.limited, []rotunda.SSRC{2}) {
-		t.Errorf("speech beside a blast: %+v; want only the second speaker limited", r)
+	if r := play(speech(0, -20), speech(1, -20)); slices.Max(r.changed) > 0 {
+		t.Errorf("crosstalk: %v; want no change", r)
 	}
-	if r := play(speech(1, -12)); r.loudest > -14 || r.loudest < -18 {
-		t.Errorf("speech at -12 LUFS: %+v; want -18 to -14 LUFS", r)
+	if r := play(speech(0, -20), noise(150)); r.changed[0]+r.advised[0] > 0 {
+		t.Errorf("speech beside a blast: %v; want only the second speaker limited", r)
+	}
+}
+
+// Each speaker has the page's level, and is 10 dB louder for 2 s.
+func TestRaisedVoiceIsNotMarked(t *testing.T) {
+	for voice := range ceilingtest.Voices {
+		x := slices.Repeat(ceilingtest.Speech(voice, -23), 3)[:6*pcm.Rate]
+		copy(x, ceilingtest.Speech(voice, -13)[:2*pcm.Rate])
+		if r := play(encode(celt, x)); r.advised[0]+r.marked[0] > 0 || !r.loudest.Within(ceilingtest.Ceiling) {
+			t.Errorf("voice %d: %v; want the ceiling, and no report", voice, r)
+		}
+	}
+}
+
+// A podcast that is too loud has its second channel at half the amplitude of the first.
+func TestLoudPodcastKeepsItsChannelsAndASteadyGain(t *testing.T) {
+	x := ceilingtest.Stereo(ceilingtest.Speech(0, -15))
+	for i := 1; i < len(x); i += 2 {
+		x[i] /= 2
+	}
+	config := celt
+	config.Stereo = true
+	packets := encode(config, x)
+	r, original := play(packets), decode(packets)
+	if late := r.after(600).ShortTerm; !r.loudest.Within(ceilingtest.Ceiling) || late < -21 || late > -16 || r.advised[0] == 0 || r.marked[0] > 0 {
+		t.Errorf("%v, later %.1f LUFS; want the level of speech, advice and no mark", r, late)
+	}
+	var gains []float64
+	for at := 12 * 2 * pcm.Rate; at+2*pcm.Rate <= len(x); at += 2 * pcm.Rate {
+		var channels [2]float64
+		for i, v := range r.stereo[at:][:2*pcm.Rate] {
+			channels[i%2] += float64(v * v)
+		}
+		if channels[0] < 3*channels[1] {
+			t.Errorf("second %d has the powers %.0f, want 4 to 1", at/2/pcm.Rate, channels)
+		}
+		gains = append(gains, 10*math.Log10(pcm.Power(r.stereo[at:][:2*pcm.Rate])/pcm.Power(original[at:][:2*pcm.Rate])))
+	}
+	if slices.Max(gains)-slices.Min(gains) > 2.5 {
+		t.Errorf("the gains are %.1f dB, want them within 2.5 dB", gains)
+	}
+}
+
+// The sender's packets are quiet, but their error correction is loud.
+func TestErrorCorrectionCounts(t *testing.T) {
+	x, rng := make([]float32, 4*pcm.Rate), rand.New(rand.NewPCG(1, 1))
+	for i := range x {
+		if at := (i + opus.Lookahead) % (2 * opus.FrameSamples); at > 50 && at < opus.FrameSamples-150 {
+			x[i] = float32(math.Sin(float64(i)/3))*.7 + .2*rng.Float32() - .1
+		}
+	}
+	omitted := encode(opus.EncoderConfig{Bitrate: 40000, LossPercent: 40, Complexity: 1}, x)
+	var gapless [][]byte
+	for n := 0; n < len(omitted); n += 2 {
+		omitted[n], gapless = []byte{}, append(gapless, omitted[n+1])
+	}
+	if got := ceilingtest.Loudest(decode(omitted)); got.Momentary < -9 {
+		t.Fatalf("the error correction has only %v", got)
+	}
+	if r := play(omitted); !r.loudest.Within(ceilingtest.Ceiling) {
+		t.Errorf("with gaps in the timestamps: %v", r)
+	}
+	meter, limiter := new(ceiling.Meter), new(ceiling.Group).NewLimiter(1, "")
+	for n, p := range gapless {
+		f := frame(n, p)
+		f.Origin = rotunda.Micros(start.Add(time.Duration(n) * rotunda.FrameDuration))
+		if meter.Measure(f); opus.HasCorrection(limiter.Limit(start, f).Payload) && n >= 50 {
+			t.Fatalf("without gaps, frame %d still has its error correction", n)
+		}
+	}
+}
+
+func TestClicksAndInfrasoundAreLimited(t *testing.T) {
+	clicks := make([]float32, 2*pcm.Rate)
+	for i := 500; i < len(clicks); i += pcm.Rate / 4 {
+		clicks[i], clicks[i+1] = 1, 1
+	}
+	for name, heard := range map[string][]float32{
+		"clicks": play(encode(celt, clicks)).stereo, "8 Hz after 100 ms": play(encode(celt, tone(8, 1, 2))).stereo[2*pcm.Rate/10:],
+	} {
+		if peak := max(slices.Max(heard), -slices.Min(heard)); peak > .71 {
+			t.Errorf("%s: the peak is %.2f, want at most -3 dBFS", name, peak)
+		}
+	}
+}
+
+func TestReconnectingKeepsTheWindows(t *testing.T) {
+	var group ceiling.Group
+	var limiter *ceiling.Limiter
+	var played [][]byte
+	for n, f := range measured(encode(celt, tone(500, .28, 4))) {
+		if n%50 == 0 {
+			limiter = group.NewLimiter(1, "")
+		}
+		played = append(played, bytes.Clone(limiter.Limit(start.Add(time.Duration(n)*rotunda.FrameDuration), f).Payload))
+	}
+	if got := ceilingtest.Loudest(decode(played)); !got.Within(ceilingtest.Ceiling) {
+		t.Errorf("got %v", got)
 	}
 }
 
 func TestLimitingEnds(t *testing.T) {
-	_, blast := ceilingtest.Blast(rand.New(rand.NewPCG(1, 1)), 0, 25)
-	after := speech(1, -17)
-	if r := play(slices.Concat(blast, after, after)); r.changed[0] > 25+125 || len(r.limited) > 0 || r.loudest > -14 {
-		t.Errorf("%+v; want the original again within 2.5 s, and nobody reported", r)
+	after := speech(0, -26)
+	if r := play(slices.Concat(noise(25), after, after)); r.changed[0] > 25+125 || r.markedAtEnd || !r.loudest.Within(ceilingtest.Ceiling) {
+		t.Errorf("%v; want the original again within 2.5 s, and the mark removed", r)
 	}
 }
 
 func TestReorderedFrames(t *testing.T) {
 	_, blast := ceilingtest.Blast(rand.New(rand.NewPCG(1, 1)), 0, 30)
-	for name, late := range map[string][][]byte{"speech": speech(1, -17), "a blast": blast} {
-		limiter, quiet := new(ceiling.Group).NewLimiter(1, ""), measured(speech(1, -17))
+	for name, late := range map[string][][]byte{"speech": speech(0, -23), "a blast": blast} {
+		limiter, quiet := new(ceiling.Group).NewLimiter(1, ""), measured(speech(0, -23))
 		for n, f := range quiet[:25] {
 			if n != 20 && limiter.Limit(start, f) != f {
 				t.Fatalf("frame %d was changed", n)
@@ -261,14 +377,8 @@ func TestDecoderThatStartsAtABlast(t *testing.T) {
 			played = append(played, bytes.Clone(limiter.Limit(start, f).Payload))
 		}
 		for first := pause; first < pause+3; first++ {
-			var heard []float32
-			decoder, samples := must(opus.Codecs().NewDecoder(2)), make([]float32, 2*opus.FrameSamples)
-			for _, p := range played[first:] {
-				must(decoder.Decode(p, samples))
-				heard = append(heard, samples...)
-			}
-			if got := ceilingtest.Loudest(heard); got > -14 {
-				t.Errorf("seed %d, %s from its frame %d: %.1f LUFS, want at most -14", seed, name, first-pause, got)
+			if got := ceilingtest.Loudest(decode(played[first:])); !got.Within(ceilingtest.Ceiling) {
+				t.Errorf("seed %d, %s from its frame %d: %v", seed, name, first-pause, got)
 			}
 		}
 	}
@@ -276,7 +386,7 @@ func TestDecoderThatStartsAtABlast(t *testing.T) {
 
 // The precaution against hidden blasts does not affect a voice that has passed a noise gate.
 func TestGatedSpeechIsUntouched(t *testing.T) {
-	x := speechSamples(1, -18)
+	x := ceilingtest.Speech(1, -23)
 	for frame := range slices.Chunk(x, opus.FrameSamples) {
 		if pcm.Power(frame) < 1e-4 {
 			clear(frame)

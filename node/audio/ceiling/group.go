@@ -8,13 +8,6 @@ import (
 	"rotunda"
 )
 
-const (
-	// audibleFor is how long a speaker's last frame counts towards the sum.
-	audibleFor = windowFrames * rotunda.FrameDuration
-	// reportFor is how long a speaker is reported after being too loud.
-	reportFor = 3 * time.Second
-)
-
 // A Group holds the recent loudness of a room's speakers. The zero value is ready to use. It is safe for concurrent use.
 type Group struct {
 	mu     sync.Mutex
@@ -25,41 +18,54 @@ type Group struct {
 type voice struct {
 	ssrc     rotunda.SSRC
 	language string
-	power    float64 // over the window
+	out      history  // of the frames that were played
+	played   energies // the sums of out
 	limited  bool
 	heard    time.Time
-	exceeded time.Time // when the speaker was last too loud
+}
+
+// within reports whether v was heard in the given number of frames before now.
+func (v *voice) within(now time.Time, frames int64) bool {
+	return now.Sub(v.heard) < time.Duration(frames)*rotunda.FrameDuration
 }
 
 // NewLimiter returns a limiter for one stream of a speaker. Only speakers of the same language count towards each other's sum.
 func (g *Group) NewLimiter(ssrc rotunda.SSRC, language string) *Limiter {
-	return &Limiter{group: g, voice: voice{ssrc: ssrc, language: language}}
+	return &Limiter{group: g, ssrc: ssrc, language: language}
 }
 
-// Limited returns the speakers who have been too loud in the last 3 s.
-func (g *Group) Limited(now time.Time) (speakers []rotunda.SSRC) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, v := range g.voices {
-		if now.Sub(v.exceeded) < reportFor {
-			speakers = append(speakers, v.ssrc)
-		}
-	}
-	return speakers
-}
-
-// others returns the total power of the speakers who are heard together with v, and how many of them are limited.
-func (g *Group) others(v *voice) (power float64, limited int) {
+// others returns the energies of the speakers who are heard together with v, and how many of them are limited.
+func (g *Group) others(v *voice) (played energies, limited int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for i := range g.voices {
-		if o := &g.voices[i]; o.ssrc != v.ssrc && o.language == v.language && v.heard.Sub(o.heard) < audibleFor {
-			if power += o.power; o.limited {
-				limited++
+		o := &g.voices[i]
+		if o.ssrc == v.ssrc || o.language != v.language {
+			continue
+		}
+		for w, frames := range windows {
+			if o.within(v.heard, frames) {
+				played[w] += o.played[w]
 			}
 		}
+		if o.limited && o.within(v.heard, momentary) {
+			limited++
+		}
 	}
-	return power, limited
+	return played, limited
+}
+
+// earlier returns the history of the previous stream of v's speaker, so that reconnecting does not empty the windows.
+func (g *Group) earlier(v *voice) (h history) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for i := range g.voices {
+		if o := &g.voices[i]; o.ssrc == v.ssrc {
+			h = o.out
+			h.advance(max(0, int64(v.heard.Sub(o.heard)/rotunda.FrameDuration)-1))
+		}
+	}
+	return h
 }
 
 // update stores a speaker's part. A new speaker evicts those who have stopped.
@@ -72,5 +78,5 @@ func (g *Group) update(v *voice) {
 			return
 		}
 	}
-	g.voices = append(slices.DeleteFunc(g.voices, func(o voice) bool { return v.heard.Sub(o.heard) >= reportFor }), *v)
+	g.voices = append(slices.DeleteFunc(g.voices, func(o voice) bool { return !o.within(v.heard, shortTerm) }), *v)
 }

@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"rotunda"
-	"rotunda/node/audio/loudness"
 	"rotunda/node/audio/mix"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/opus/packet"
@@ -19,46 +18,80 @@ const (
 	distrustFrames = 500
 	// settleFrames is for how many frames a loss or a reordering affects the decoder's output.
 	settleFrames = 6
+	// The error correction of one in spotCheck packets is measured although nothing was lost. Measuring all would double the cost.
+	spotCheck = 16
 )
+
+// refusedPower is a power that no Limiter lets pass.
+var refusedPower = powerOf(0)
 
 // A Meter measures one stream of 20 ms frames. The zero value is ready to use, and allocates a decoder for the first frame.
 type Meter struct {
-	decoder  mix.Decoder
-	samples  []float32 // one frame, with the decoder's channels
-	filters  [2]loudness.Weighting
-	newest   rotunda.Seq
-	power    float64 // of the last frame
-	wrong    int     // consecutive frames with a wrong level
-	distrust int     // remaining frames whose level is replaced
-	settling int     // remaining frames whose audio Audio does not return
-	decoded  bool    // samples hold the last frame
+	decoder   mix.Decoder
+	samples   []float32 // one frame, with the decoder's channels
+	filter    scale
+	newest    rotunda.Seq
+	timestamp uint32  // of the newest frame
+	suspect   int     // remaining frames whose error correction is always measured
+	power     float64 // of the last frame
+	wrong     int     // consecutive frames with a wrong level
+	distrust  int     // remaining frames whose level is replaced
+	settling  int     // remaining frames whose audio Audio does not return
+	decoded   bool    // samples hold the last frame
 }
 
-// Measure sets f.Loudness, and corrects f.Level if the sender reports false levels. A frame that cannot be decoded counts as the loudest.
-func (m *Meter) Measure(f *rotunda.Frame) {
+// Measure sets f.Loudness, and corrects f.Level if the sender reports false levels. It returns the frame's power for a Monitor.
+// f.Loudness is higher than that if the frame must not pass: it is corrupt, or has a harmful peak or false error correction.
+func (m *Meter) Measure(f *rotunda.Frame) (power float64) {
 	if m.decoded = false; m.newest != 0 && f.Seq != m.newest+1 {
 		m.Interrupt()
 	}
+	lost, gap := m.newest != 0 && f.Seq > m.newest+1, m.newest != 0 && framesBetween(m.timestamp, f.Timestamp) > 1
+	if f.Seq > m.newest {
+		m.newest, m.timestamp = f.Seq, f.Timestamp
+	}
 	info, err := packet.Parse(f.Payload)
 	if err == nil && info.Empty && m.power < pausePower { // after a loud frame, decoders would continue its audio
-		f.Loudness, m.newest = loudnessOf(0), max(m.newest, f.Seq)
-		return
+		f.Loudness, m.suspect = loudnessOf(0), max(m.suspect, 1)
+		return 0
 	}
 	if err != nil || m.prepare(info.Stereo) != nil {
-		f.Loudness = loudnessOf(math.Inf(1))
-		return
+		f.Loudness = loudnessOf(invalid.power)
+		return 0
 	}
-	recovered := 0.0
-	if m.newest != 0 && f.Seq > m.newest+1 && !info.Empty { // listeners may play the packet's copy of the lost one
-		recovered = m.weigh(m.decoder.DecodeLost(f.Payload, m.samples))
+	var recovered reading
+	corrects := opus.HasCorrection(f.Payload)
+	if lost && !info.Empty || gap && corrects { // browsers play the error correction in any gap of timestamps
+		recovered = m.read(m.decoder.DecodeLost(f.Payload, m.samples))
 	}
-	m.newest, m.power = max(m.newest, f.Seq), m.weigh(m.decoder.Decode(f.Payload, m.samples))
-	if f.Loudness = loudnessOf(max(m.power, recovered)); math.IsInf(m.power, 1) {
-		m.decoder = nil
-	} else if !info.Empty {
+	r := m.read(m.decoder.Decode(f.Payload, m.samples))
+	if r == invalid || recovered == invalid {
+		f.Loudness, m.decoder, m.power = loudnessOf(invalid.power), nil, refusedPower
+		return 0
+	}
+	power = r.power + max(0, recovered.power-m.power) // a gap already counts as a repetition of the last frame
+	forged := corrects && m.hasFalseCorrection(f, max(m.power, r.power, recovered.power))
+	if f.Loudness = loudnessOf(power); forged || r.peaks() || recovered.peaks() {
+		f.Loudness = loudnessOf(max(power, refusedPower))
+	}
+	if m.power, m.suspect = r.power, max(0, m.suspect-1); !info.Empty {
 		m.correctLevel(f)
 		m.decoded, m.settling = m.settling == 0, max(0, m.settling-1)
 	}
+	return power
+}
+
+// hasFalseCorrection reports whether a packet's error correction is far louder than the audio that it claims to repeat. A listener who
+// loses the previous packet would play it. Spot checks depend on a hash of f.Origin, which the sender cannot predict.
+func (m *Meter) hasFalseCorrection(f *rotunda.Frame, expected float64) bool {
+	if m.suspect == 0 && f.Seq == m.newest && uint64(f.Origin)*0x9e3779b97f4a7c15 > math.MaxUint64/spotCheck {
+		return false
+	}
+	if powerFromStart((*opus.Decoder).DecodeLost, f.Payload) < max(loudPower, 10*expected) { // a new decoder can play honest speech 8 dB too loud
+		return false
+	}
+	m.suspect = distrustFrames
+	return true
 }
 
 // Audio returns the samples of the last frame, which are valid until the next call of Measure, and their pitch period.
@@ -84,22 +117,17 @@ func (m *Meter) prepare(stereo bool) error {
 	}
 	decoder, err := opus.Codecs().NewDecoder(channels)
 	if err == nil {
-		m.decoder, m.samples, m.filters = decoder, make([]float32, channels*frameSamples), [2]loudness.Weighting{}
+		m.decoder, m.samples, m.filter = decoder, make([]float32, channels*frameSamples), scale{}
 	}
 	return err
 }
 
-// weigh returns the power of the n samples that the decoder has returned with err. It is infinite if they are invalid.
-func (m *Meter) weigh(n int, err error) (power float64) {
-	if len(m.samples) == frameSamples {
-		power = 2 * m.filters[0].Power(m.samples, 1)
-	} else {
-		power = m.filters[0].Power(m.samples, 2) + m.filters[1].Power(m.samples[1:], 2)
+// read measures the n samples that the decoder has returned with err.
+func (m *Meter) read(n int, err error) reading {
+	if err != nil || n != frameSamples {
+		return invalid
 	}
-	if err != nil || n != frameSamples || math.IsNaN(power) {
-		return math.Inf(1)
-	}
-	return power
+	return m.filter.read(m.samples)
 }
 
 func (m *Meter) correctLevel(f *rotunda.Frame) {

@@ -1,9 +1,9 @@
 package ceiling
 
 import (
+	"math"
 	"sync"
 
-	"rotunda/node/audio/loudness"
 	"rotunda/node/audio/opus"
 )
 
@@ -17,6 +17,9 @@ const onsetFrames = 3
 // clearedPower is the power assumed for a frame that is too quiet for rotunda.Frame.Loudness to represent.
 var clearedPower = powerOf(-64)
 
+// loudPower is the power from which hidden audio matters.
+var loudPower = powerOf(-10)
+
 // A probe is a pooled decoder and its output buffer.
 type probe struct {
 	decoder *opus.Decoder
@@ -25,25 +28,26 @@ type probe struct {
 
 var probes sync.Pool
 
-// hiddenPower returns the power of the newest frame in a decoder that starts with the frame's onset. It returns 0 unless that exceeds
-// twice the measured power. It also returns 0 during limiting, because re-encoded frames are independent.
-func (s *limiterState) hiddenPower(payload []byte) float64 {
+// onsetPower returns the power of the newest frame in a decoder that starts with the last onset, if that error is significant. Otherwise,
+// and during limiting, whose frames are independent, it returns the measured power.
+func (s *limiterState) onsetPower(payload []byte, measured float64) float64 {
+	s.onsetError = math.Sqrt(max(1, s.onsetError))
 	var rising int64
-	for rising <= onsetFrames && s.in.rises(s.newest-rising) {
+	for rising <= onsetFrames && s.in.rises(s.in.newest-rising) {
 		rising++
 	}
 	if s.gain > 0 || rising == 0 || rising > onsetFrames {
-		return 0
+		return measured * s.onsetError
 	}
 	var packets [onsetFrames][]byte
 	for i := range rising - 1 {
 		packets[i] = s.attenuator.before(int(rising - 1 - i))
 	}
 	packets[rising-1] = payload
-	if power := powerFromStart(packets[:rising]); power > 2*float64(*s.in.at(s.newest)) {
-		return power
+	if power := powerFromStart((*opus.Decoder).Decode, packets[:rising]...); power > max(loudPower, 2*measured) {
+		s.onsetError = power / measured
 	}
-	return 0
+	return measured * s.onsetError
 }
 
 // rises reports whether a frame could exceed loudPower if the decoder's previous frame had been at loudPower.
@@ -52,11 +56,11 @@ func (h *history) rises(index int64) bool {
 	if previous < powers[2] {
 		previous = clearedPower
 	}
-	return power*power > loudPower*previous
+	return power > 1.5*previous && power*power > loudPower*previous
 }
 
 // powerFromStart returns the power of the last packet in a decoder that starts with the first. It is 0 if that packet cannot be decoded.
-func powerFromStart(packets [][]byte) (power float64) {
+func powerFromStart(decode func(*opus.Decoder, []byte, []float32) (int, error), packets ...[]byte) (power float64) {
 	p, ok := probes.Get().(*probe)
 	if !ok {
 		decoder, err := opus.NewStereoDecoder()
@@ -67,11 +71,11 @@ func powerFromStart(packets [][]byte) (power float64) {
 	}
 	defer probes.Put(p)
 	p.decoder.Reset()
-	var left, right loudness.Weighting
+	var filter scale
 	for _, packet := range packets {
 		power = 0
-		if n, err := p.decoder.Decode(packet, p.samples[:]); err == nil && n == frameSamples {
-			power = left.Power(p.samples[:], 2) + right.Power(p.samples[1:], 2)
+		if n, err := decode(p.decoder, packet, p.samples[:]); err == nil && n == frameSamples {
+			power = filter.read(p.samples[:]).power
 		}
 	}
 	return power

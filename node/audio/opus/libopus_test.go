@@ -31,7 +31,7 @@ type setting struct {
 
 // mixBitrates returns the bitrates that are passed to Codecs.
 func mixBitrates() []int {
-	bitrates := map[int]bool{48_000: true, 64_000: true, 128_000: true} // the loudness ceiling's, and the defaults of mix.Options
+	bitrates := map[int]bool{48_000: true, 80_000: true, 64_000: true, 128_000: true} // the loudness ceiling's, and the defaults of mix.Options
 	qualities := []room.Quality{room.Economy, room.Standard, room.Studio}
 	for _, ceiling := range qualities {
 		for _, q := range qualities {

@@ -282,6 +282,9 @@ func (d *Decoder) DecodeLost(next []byte, pcm []float32) (int, error) {
 	return n, nil
 }
 
+// HasCorrection reports whether a packet carries in-band error correction.
+func HasCorrection(b []byte) bool { return gopus.PacketHasLBRR(b) }
+
 // Conceal fills pcm, a multiple of 2.5 ms and at most SamplesMax, with what the voice might have gone on like.
 func (d *Decoder) Conceal(pcm []float32) (int, error) {
 	n, err := d.decode(nil, pcm, false)

@@ -61,6 +61,7 @@ var (
 	errorMuted        = errorBody{"muted", "audio was dropped because the client is muted"}
 	errorNotOnStage   = errorBody{"not_on_stage", "audio was dropped because the client is not on stage"}
 	errorNoMicrophone = errorBody{"no_microphone", "audio was dropped because the socket was opened without speak=true"}
+	errorTooLoud      = errorBody{"too_loud", "the audio is too loud and is being turned down; send speech at -23 LUFS, or ask a host for an exemption"}
 )
 
 func errorUnknownEvent(event string) errorBody {

@@ -143,6 +143,13 @@ func (s *Session) Reconnect(url string) {
 	s.sendEvent("reconnect", reconnectBody{url})
 }
 
+// ReportLoud advises the client that its audio exceeds the loudness ceiling.
+func (s *Session) ReportLoud() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.report(errorTooLoud)
+}
+
 // Close ends the session. Only the first reason counts.
 func (s *Session) Close(reason Reason) { s.end(reason, "") }
 

@@ -25,6 +25,7 @@ import (
 // caughtUp is the content of a catch-up stream up to its first record without a payload.
 type caughtUp struct {
 	first, last time.Time // arrival of the first and the last packet
+	ogg         []byte
 	audio       []float32
 	kind        uint8 // of that record
 }
@@ -62,6 +63,7 @@ func catchUp(t *testing.T, c *api.Client, path string) (got caughtUp) {
 		noError(t, w.Write(timestamp, payload))
 	}
 	noError(t, w.Close())
+	got.ogg = file.Bytes()
 	got.audio, err = opus.DecodeFile(&file, 120*pcm.Rate)
 	noError(t, err)
 	return got

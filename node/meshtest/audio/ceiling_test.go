@@ -3,6 +3,7 @@ package audio_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -14,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/coder/websocket"
 
 	"rotunda"
 	"rotunda/client/api"
@@ -28,22 +31,35 @@ import (
 	"rotunda/node/meshtest"
 )
 
-// Loudness in LUFS. A limited blast must still be audible, and an unlimited one is far above the ceiling.
-const ceilingLUFS, audibleLUFS, blastLUFS = -14, -24, -9
+// Loudness over 400 ms, in LUFS. A limited blast must still be audible, and an unlimited one is above the ceiling.
+const audibleLUFS, blastLUFS = -24, -9
 
-// loudest returns the loudest 400 ms of mono audio on two loudspeakers.
-func loudest(mono []float32) float64 {
-	stereo := make([]float32, 0, 2*len(mono))
-	for _, v := range mono {
-		stereo = append(stereo, v, v)
+// loudest returns the loudest 400 ms of interleaved stereo.
+func loudest(stereo []float32) float64 { return ceilingtest.Loudest(stereo).Momentary }
+
+func wantLimited(t *testing.T, what string, stereo []float32, limit ceilingtest.Loudness) {
+	t.Helper()
+	if got := ceilingtest.Loudest(stereo); got.Momentary < audibleLUFS || !got.Within(limit) {
+		t.Errorf("%s reaches %v, want it audible and at most %v", what, got, limit)
 	}
-	return ceilingtest.Loudest(stereo)
 }
 
-func wantLimited(t *testing.T, what string, mono []float32) {
+// decodeStereo returns the audio of an Ogg Opus file on two channels.
+func decodeStereo(t *testing.T, file []byte) (stereo []float32) {
 	t.Helper()
-	if got := loudest(mono); !(got >= audibleLUFS && got <= ceilingLUFS) {
-		t.Errorf("%s reaches %.1f LUFS, want %v to %v", what, got, audibleLUFS, ceilingLUFS)
+	in, err := opus.NewReader(bytes.NewReader(file))
+	noError(t, err)
+	decoder, err := opus.NewStereoDecoder()
+	noError(t, err)
+	for samples := make([]float32, 2*opus.SamplesMax); ; {
+		p, err := in.Next()
+		if errors.Is(err, io.EOF) {
+			return stereo
+		}
+		noError(t, err)
+		n, err := decoder.Decode(p.Payload, samples)
+		noError(t, err)
+		stereo = append(stereo, samples[:2*n]...)
 	}
 }
 
@@ -87,20 +103,20 @@ func hearTracks(u *meshtest.User, id rotunda.RoomID, tracks int) func() []float3
 	return func() []float32 {
 		mu.Lock()
 		defer mu.Unlock()
-		sum, samples := make([]float32, rotunda.TicksIn(time.Since(began)+time.Minute)), make([]float32, opus.SamplesMax)
+		sum, samples := make([]float32, 2*rotunda.TicksIn(time.Since(began)+time.Minute)), make([]float32, 2*opus.SamplesMax)
 		for _, packets := range received {
-			decoder, err := opus.NewDecoder()
+			decoder, err := opus.NewStereoDecoder()
 			noError(u.T(), err)
 			for _, r := range packets {
 				n, err := decoder.Decode(r.Payload, samples)
 				noError(u.T(), err)
 				at := int(rotunda.TicksIn(packets[0].Arrival.Sub(began))) + int(int32(r.Timestamp-packets[0].Timestamp))
-				for i, v := range samples[:n] {
-					sum[at+i] += v
+				for i, v := range samples[:2*n] {
+					sum[2*at+i] += v
 				}
 			}
 		}
-		return sum[:rotunda.TicksIn(time.Since(began))]
+		return sum[:2*rotunda.TicksIn(time.Since(began))]
 	}
 }
 
@@ -114,7 +130,7 @@ func hearStream(u *meshtest.User, path string) func() []float32 {
 		b, _ := io.ReadAll(res.Body) // the checks fail if audio is missing
 		streamed <- b
 	}()
-	return func() []float32 { return decodeOgg(u.T(), <-streamed) }
+	return func() []float32 { return decodeStereo(u.T(), <-streamed) }
 }
 
 // hearSocket returns a function that returns a socket's audio, one stream after the other.
@@ -122,28 +138,30 @@ func hearSocket(s *meshtest.Socket) func() []float32 {
 	return func() (all []float32) {
 		s.Await("the socket has audio", func() bool {
 			for _, x := range s.Audio {
-				all = slices.Concat(all, make([]float32, pcm.Rate/2), pcm.Resample(x, meshtest.SocketRate, pcm.Rate))
+				all = slices.Concat(all, make([]float32, 3*pcm.Rate), pcm.Resample(x, meshtest.SocketRate, pcm.Rate))
 			}
 			return len(all) > 0
 		})
-		return all
+		return ceilingtest.Stereo(all)
 	}
 }
 
-// blast sends a loud signal that claims a level, at the times for which on is true. It returns after the given time.
-func blast(pub *rtc.Publisher, rng *rand.Rand, kind int, level uint8, length time.Duration, on func(at time.Duration) bool) {
+// blast sends a loud signal that claims a level. It returns after the given time.
+func blast(pub *rtc.Publisher, rng *rand.Rand, kind int, level uint8, length time.Duration) {
 	_, packets := ceilingtest.Blast(rng, kind, 50)
 	for i := range int(length / rotunda.FrameDuration) {
-		payload := opus.Silence()
-		if on(time.Duration(i) * rotunda.FrameDuration) {
-			payload = packets[i%len(packets)]
-		}
-		_ = pub.Write(payload, rotunda.FrameDuration, level, false) // the checks fail if audio is missing
+		_ = pub.Write(packets[i%len(packets)], rotunda.FrameDuration, level, false) // the checks fail if audio is missing
 		time.Sleep(rotunda.FrameDuration)
 	}
 }
 
-// loudRoom is a recorded room with five callers and an interpreter, at a core node and an edge.
+// loudSpeakers returns the speakers that a presence event lists as too loud.
+func loudSpeakers(data string) (lists struct{ Loud, Limited []rotunda.SSRC }) {
+	_ = json.Unmarshal([]byte(data), &lists) // other events have no lists
+	return lists
+}
+
+// loudRoom is a recorded room with some callers and an interpreter, at a core node and an edge.
 type loudRoom struct {
 	m                    *meshtest.Mesh
 	id                   rotunda.RoomID
@@ -152,7 +170,7 @@ type loudRoom struct {
 	microphones          []*rtc.Publisher
 }
 
-func newLoudRoom(t *testing.T) (r loudRoom) {
+func newLoudRoom(t *testing.T, callers int) (r loudRoom) {
 	r.m = meshtest.StartWith(t, meshtest.Options{
 		Configure: func(c *config.Config) { c.Recording.Allowed = true }, Features: []feature.Definition{recording.Feature(), bots.Feature()},
 	}, "us-east", "us-east")
@@ -162,9 +180,9 @@ func newLoudRoom(t *testing.T) (r loudRoom) {
 	r.host = r.host.At(core)
 	r.host.Expect(http.StatusOK, "POST", r.path("/recording"), "")
 	r.host.Expect(http.StatusOK, "PUT", r.path("/languages/es"), "")
-	for i := range ceilingtest.Kinds + 1 {
+	for i := range callers + 1 {
 		u := []*meshtest.Node{core, edge}[i%2].Guest(fmt.Sprint("caller", i))
-		if i < ceilingtest.Kinds {
+		if i < callers {
 			u.JoinStage(r.id, r.host)
 		} else {
 			r.host.Expect(http.StatusOK, "PUT", r.path("/interpreters/"+u.ID()), `{"language":"es"}`)
@@ -183,17 +201,24 @@ func (r loudRoom) path(suffix string) string { return api.RoomPath(r.id, suffix)
 func (r loudRoom) file(u *meshtest.User, suffix string) []float32 {
 	file := u.Expect(http.StatusOK, "GET", r.path(suffix), "")
 	if strings.HasPrefix(file, "OggS") {
-		return decodeOgg(u.T(), []byte(file))
+		return decodeStereo(u.T(), []byte(file))
 	}
-	// ffmpeg's upmix preserves the loudness of a mono file, such as the MP3.
-	return meshtest.PCMSamples(ffmpeg(u.T(), file, "-v error -i - -af aformat=fltp:cl=stereo,pan=mono|c0=c0 -ar 48000 -f s16le -"))
+	// Players send a mono file, such as the MP3, to both channels. ffmpeg's own upmix would lower it by 3 dB.
+	return meshtest.PCMSamples(ffmpeg(u.T(), file, "-v error -i - -af pan=stereo|FL=FL+FC|FR=FR+FC -ar 48000 -f s16le -"))
 }
 
-// Each caller blasts alone, and then all do at once while the home moves. No output exceeds the ceiling, except the separate tracks.
+// No output exceeds the ceiling, except the separate tracks.
 func TestLoudnessCeiling(t *testing.T) {
 	t.Parallel()
+	t.Run("Alone", func(t *testing.T) { testCeiling(t, 1, ceilingtest.Ceiling) })
+	t.Run("Together", func(t *testing.T) { testCeiling(t, ceilingtest.Kinds, ceilingtest.Together) })
+}
+
+// testCeiling makes some callers and an interpreter blast while the home moves. The first caller sends overdriven speech.
+func testCeiling(t *testing.T, blasting int, limit ceilingtest.Loudness) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r := newLoudRoom(t)
+		r := newLoudRoom(t, blasting)
 		room := string(r.id)
 		r.host.AtNth(0).OpenMicrophone(r.id)
 		r.host.AwaitSpeaker(r.id, r.host)
@@ -207,21 +232,20 @@ func TestLoudnessCeiling(t *testing.T) {
 		}
 		feed, home := r.host.FollowEvents(room), r.host.Home(r.id)
 		time.Sleep(3 * time.Second) // the recording starts
-		began, together := time.Now(), time.Duration(len(r.callers)+1)*time.Second
+		began := time.Now()
 		var callers sync.WaitGroup
 		for i, pub := range r.microphones {
 			rng := r.m.Rand(fmt.Sprint("blast", i))
 			falseLevel := []uint8{0, 45, pcm.Silence}[rng.IntN(3)]
-			// A weak blast is a voice below the ceiling until it fills its window, so it is alone only if that window has no other caller.
-			from, until := time.Duration(i)*time.Second+time.Duration(min(i, 1))*400*time.Millisecond, time.Duration(i+1)*time.Second
-			on := func(at time.Duration) bool { return from <= at && at < until || at >= together }
-			callers.Go(func() { blast(pub, rng, i, falseLevel, 10*time.Second, on) })
+			callers.Go(func() { blast(pub, rng, ceilingtest.Kinds-1+i, falseLevel, 4*time.Second) })
 		}
 		time.Sleep(700 * time.Millisecond) // catchUp accepts no pause
-		heard := map[string][]float32{"catchUp": catchUp(t, r.atCore.Client, catchUpPath(r.id, began.Add(150*time.Millisecond), "")).audio}
-		want := fmt.Sprintf(`"limited":[%d]`, r.host.View(r.id).Participants[r.callers[0].User].SSRC)
-		feed.Until("the first caller is limited", func(_, data string) bool { return strings.Contains(data, want) })
-		time.Sleep(time.Until(began.Add(together)))
+		first := r.host.View(r.id).Participants[r.callers[0].User].SSRC
+		feed.Until("the first caller is marked", func(_, data string) bool { return slices.Contains(loudSpeakers(data).Limited, first) })
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the host saw the blast after %v, want at most 1 s", took)
+		}
+		heard := map[string][]float32{"catchUp": decodeStereo(t, catchUp(t, r.atCore.Client, catchUpPath(r.id, began.Add(150*time.Millisecond), "")).ogg)}
 		r.host.OpenMicrophone(r.id) // the room follows its host
 		time.Sleep(2 * time.Second)
 		if r.host.Home(r.id) == home {
@@ -242,7 +266,7 @@ func TestLoudnessCeiling(t *testing.T) {
 			heard[name] = r.file(r.host, "/recording"+suffix)
 		}
 		for name, audio := range heard {
-			wantLimited(t, name, audio)
+			wantLimited(t, name, audio, limit)
 		}
 		if heard["getSpeakerTrack"] = r.file(r.host, "/recording/tracks/"+r.callers[0].ID()); loudest(heard["getSpeakerTrack"]) < blastLUFS {
 			t.Errorf("the caller's track reaches %.1f LUFS, want the original", loudest(heard["getSpeakerTrack"]))
@@ -262,6 +286,7 @@ func TestLoudnessCeilingCanBeLifted(t *testing.T) {
 		m := meshtest.Start(t, "us-east")
 		ada, bob := m.Nth(0).Guest("ada"), m.Nth(0).Guest("bob")
 		id := ada.CreateRoom()
+		ada.Expect(http.StatusOK, "PUT", api.RoomPath(id, "/participants/"+bob.ID()+"/exemption"), "")
 		bob.JoinStage(id, ada)
 		pub, listener, bobs := bob.OpenMicrophone(id), m.Nth(0).Guest("lou").Receive(string(id), 1), "/participants/"+bob.ID()
 		ada.AwaitSpeaker(id, bob)
@@ -269,16 +294,37 @@ func TestLoudnessCeilingCanBeLifted(t *testing.T) {
 			method, path, body string
 			limited            bool
 		}{
+			{"GET", "", "", false}, {"DELETE", bobs + "/exemption", "", true}, // the exemption from before the stage
 			{"PUT", bobs + "/exemption", "", false}, {"DELETE", bobs + "/exemption", "", true},
 			{"PATCH", "", `{"policy":{"loudnessCeiling":"off"}}`, false}, {"PATCH", "", `{"policy":{"loudnessCeiling":"on"}}`, true},
 			{"PUT", bobs + "/role", `{"role":"cohost"}`, false},
 		} {
 			ada.Expect(http.StatusOK, step.method, api.RoomPath(id, step.path), step.body)
-			blast(pub, m.Rand("blast"), 0, 8, time.Second, func(time.Duration) bool { return true })
-			if got := loudest(listener.LastSecond()[pcm.Rate/2:]); step.limited && got > ceilingLUFS || !step.limited && got < blastLUFS {
+			blast(pub, m.Rand("blast"), 0, 8, time.Second)
+			if got := loudest(ceilingtest.Stereo(listener.LastSecond()[pcm.Rate/2:])); step.limited && got > -14 || !step.limited && got < blastLUFS {
 				t.Errorf("after %+v, the listener receives %.1f LUFS", step, got)
 			}
 		}
+	})
+}
+
+func TestLoudSpeakerIsAdvisedAndNotMarked(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.StartWith(t, meshtest.Options{Features: []feature.Definition{bots.Feature()}}, "us-east")
+		ada := m.Nth(0).Guest("ada")
+		room := string(ada.CreateRoom())
+		feed, socket := ada.FollowEvents(room), m.SpeakerBot(0, "bot", room).SpeakOverSocket(room, "pin&receive=none")
+		var wav bytes.Buffer
+		noError(t, pcm.WriteWAV(&wav, meshtest.SocketRate, pcm.Resample(ceilingtest.Speech(0, -16)[:8*pcm.Rate], pcm.Rate, meshtest.SocketRate)))
+		socket.Write(websocket.MessageBinary, wav.Bytes())
+		socket.Await("the bot is advised", func() bool { return slices.Contains(socket.Errors, "too_loud") })
+		feed.Until("the bot is listed as loud", func(_, data string) bool {
+			if len(loudSpeakers(data).Limited) > 0 {
+				t.Errorf("the host was alerted: %s", data)
+			}
+			return len(loudSpeakers(data).Loud) == 1
+		})
 	})
 }
 
@@ -295,7 +341,7 @@ func TestLoudnessCeilingCoversUploads(t *testing.T) {
 		ada.EndRoom(id)
 		time.Sleep(10 * time.Second)
 		r := loudRoom{id: id}
-		wantLimited(t, "the replay", r.file(ada, "/recording.opus"))
+		wantLimited(t, "the replay", r.file(ada, "/recording.opus"), ceilingtest.Ceiling)
 		if got := loudest(r.file(ada, "/recording/tracks/"+bob.ID())); got < blastLUFS {
 			t.Errorf("the speaker's track reaches %.1f LUFS, want the original", got)
 		}

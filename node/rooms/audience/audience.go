@@ -110,7 +110,8 @@ type Room struct {
 	reactions   map[time.Duration]presence.Summary // reactions and reactors by the time since created
 	questions   int                                // see SetQuestionCount
 	counts      map[string]int                     // see SetCounts
-	limited     []rotunda.SSRC                     // see SetLimited
+	loud        []rotunda.SSRC                     // see SetLoud
+	blasting    []rotunda.SSRC
 	sum         presence.Summary
 	peak        int                       // the highest listener count so far
 	profiles    uint32                    // changes when a user's avatar or bio changes

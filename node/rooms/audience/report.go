@@ -36,12 +36,12 @@ func (a *Room) SetCounts(counts map[string]int) {
 	}
 }
 
-// SetLimited sets the sorted speakers whom this node's loudness ceiling has recently limited.
-func (a *Room) SetLimited(speakers []rotunda.SSRC) {
+// SetLoud sets this node's speakers who are too loud, and those of them who have sent a blast. Both lists are sorted.
+func (a *Room) SetLoud(loud, blasting []rotunda.SSRC) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !slices.Equal(speakers, a.limited) {
-		a.limited = speakers
+	if !slices.Equal(loud, a.loud) || !slices.Equal(blasting, a.blasting) {
+		a.loud, a.blasting = loud, blasting
 		a.dirty.Store(true)
 	}
 }
@@ -87,7 +87,7 @@ func (a *Room) summarize(now time.Time, s Sessions) (own presence.Summary, atten
 	recent := a.recent(now)
 	own = presence.Summary{
 		Joined: a.newcomers(connected), Roster: a.roster(unlisted), Reactions: recent.Reactions, Reactors: recent.Reactors,
-		Questions: a.questions, Counts: a.counts, PoorUplinks: s.PoorUplinks, Limited: a.limited,
+		Questions: a.questions, Counts: a.counts, PoorUplinks: s.PoorUplinks, Limited: a.blasting, Loud: a.loud,
 	}
 	own.Listeners = presence.Distinct(slices.DeleteFunc(connected, unlisted))
 	if state.Phase == room.Scheduled {

@@ -24,6 +24,7 @@ const (
 	fieldReactor    = 9
 	fieldPerson     = 10
 	fieldLimited    = 11
+	fieldLoud       = 12
 )
 
 // Encode returns the summary in at most SizeMax bytes. It shortens names, and omits invalid entries and those that do not fit.
@@ -50,6 +51,9 @@ func (s Summary) Encode() []byte {
 	}
 	for _, ssrc := range s.Limited {
 		keep(fields.AppendUint(b, fieldLimited, uint64(ssrc)))
+	}
+	for _, ssrc := range s.Loud {
+		keep(fields.AppendUint(b, fieldLoud, uint64(ssrc)))
 	}
 	for _, r := range s.Reactors {
 		if r.User.Valid() == nil && validKind(r.Emoji) {
@@ -93,6 +97,22 @@ func Decode(b []byte) (Summary, error) {
 	return Merge(s), nil
 }
 
+// AddsBlast reports whether an encoded summary has more speakers in Limited than the one before it.
+func AddsBlast(before, after []byte) bool { return countLimited(after) > countLimited(before) }
+
+func countLimited(b []byte) (n int) {
+	for len(b) > 0 {
+		f, rest, err := fields.Next(b)
+		if err != nil {
+			return 0
+		}
+		if b = rest; f.Number == fieldLimited {
+			n++
+		}
+	}
+	return n
+}
+
 // set stores a field, and reports whether it is valid.
 func (s *Summary) set(f fields.Field) bool {
 	switch n := int(min(f.Uint, CountMax)); f.Number {
@@ -117,6 +137,9 @@ func (s *Summary) set(f fields.Field) bool {
 		return f.Uint > 0 && f.Uint <= math.MaxUint32
 	case fieldLimited:
 		s.Limited = append(s.Limited, rotunda.SSRC(f.Uint))
+		return f.Uint > 0 && f.Uint <= math.MaxUint32
+	case fieldLoud:
+		s.Loud = append(s.Loud, rotunda.SSRC(f.Uint))
 		return f.Uint > 0 && f.Uint <= math.MaxUint32
 	case fieldReactor:
 		text, _, ok := parseEntry(f.Bytes)

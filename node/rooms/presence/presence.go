@@ -53,7 +53,8 @@ type Summary struct {
 	Reactions   map[string]int `json:"reactions"` // of the last seconds, by emoji; nil: none
 	Counts      map[string]int `json:"-"`         // the features' named counts, which no client receives
 	PoorUplinks []rotunda.SSRC `json:"poorUplinks"`
-	Limited     []rotunda.SSRC `json:"limited"` // speakers whom the loudness ceiling turns down
+	Limited     []rotunda.SSRC `json:"limited"` // speakers who have sent a blast
+	Loud        []rotunda.SSRC `json:"loud"`    // speakers who should lower their volume
 	Reactors    []Reactor      `json:"-"`       // see ReactedBy
 	Roster      []Person       `json:"roster"`  // a sample of those who are there, in no order that means anything
 }
@@ -121,6 +122,7 @@ func Merge(parts ...Summary) Summary {
 		}
 		sum.PoorUplinks = append(sum.PoorUplinks, p.PoorUplinks...)
 		sum.Limited = append(sum.Limited, p.Limited...)
+		sum.Loud = append(sum.Loud, p.Loud...)
 		sum.Reactors = append(sum.Reactors, p.Reactors...)
 		for _, one := range p.Roster {
 			if known, ok := people[one.User]; !ok || compare(one, known) < 0 {
@@ -130,6 +132,7 @@ func Merge(parts ...Summary) Summary {
 	}
 	sum.Reactions, sum.Counts, sum.Reactors = bounded(sum.Reactions), bounded(sum.Counts), BoundReactors(sum.Reactors)
 	sum.PoorUplinks, sum.Limited = firstSpeakers(sum.PoorUplinks, PoorUplinksMax), firstSpeakers(sum.Limited, LimitedMax)
+	sum.Loud = firstSpeakers(sum.Loud, LimitedMax)
 	sum.Roster = Sample(slices.Collect(maps.Values(people)))
 	return sum
 }

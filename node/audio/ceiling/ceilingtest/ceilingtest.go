@@ -3,19 +3,22 @@ package ceilingtest
 
 import (
 	"bytes"
+	"embed"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
 
+	"rotunda/node/audio/loudness"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 )
 
 // Kinds is the number of different signals that Blast makes.
-const Kinds = 5
+const Kinds = 6
 
-// Blast returns frames of noise, a tone, bursts, stereo noise or a square wave, as kind selects, at up to full scale. rng chooses the details.
+// Blast returns frames of noise, a tone, bursts, stereo noise, a square wave or overdriven speech, as kind selects, at up to full scale.
+// rng chooses the details.
 func Blast(rng *rand.Rand, kind, frames int) (name string, packets [][]byte) {
 	config := opus.EncoderConfig{Application: opus.Application(rng.IntN(3)), Bitrate: 64000, Complexity: 1}
 	amplitude, hertz, burst := .6+.4*rng.Float64(), 200*math.Pow(40, rng.Float64()), (2+rng.IntN(8))*opus.FrameSamples
@@ -31,6 +34,9 @@ func Blast(rng *rand.Rand, kind, frames int) (name string, packets [][]byte) {
 		name, config.Stereo, length = "stereo noise", true, 2*length
 	case 4:
 		name, signal = fmt.Sprintf("a square wave of %.0f Hz", hertz), func(i int) float64 { return math.Copysign(1, tone(i)) }
+	case 5:
+		words := recording(0, 25+frames)[pcm.Rate/2:]
+		name, signal = "overdriven speech", func(i int) float64 { return max(-1, min(1, 200*float64(words[i%len(words)]))) }
 	}
 	x := make([]float32, length)
 	for i := range x {
@@ -63,17 +69,69 @@ func Encode(config opus.EncoderConfig, audio []float32) (packets [][]byte, err e
 	return packets, nil
 }
 
-// Loudest returns the highest loudness of any 400 ms of interleaved stereo at 48 kHz, in LUFS. It has the coefficients of
-// ITU-R BS.1770, and shares no code with the meter that it checks.
-func Loudest(stereo []float32) float64 {
-	const window = 2 * pcm.Rate * 4 / 10
+// Voices is the number of different recordings that Speech returns.
+const Voices = len(recordings)
+
+// recordings names the files in testdata, whose README has their sources.
+var recordings = [...]string{"librivox", "cards", "goforward", "numbers", "something"}
+
+//go:embed testdata/*.opus
+var files embed.FS
+
+// Speech returns whole frames of recorded mono speech with an integrated loudness on one channel, clipped at full scale. The first voice lasts 24 s.
+func Speech(voice int, lufs float64) []float32 {
+	x := recording(voice, 1500)
+	loudness.Normalize(x, lufs)
+	for i, v := range x {
+		x[i] = max(-1, min(1, v))
+	}
+	return x
+}
+
+// recording returns at most the given number of frames of a voice.
+func recording(voice, frames int) []float32 {
+	b, _ := files.ReadFile("testdata/" + recordings[voice] + ".opus") // a missing file fails below
+	x, err := opus.DecodeFile(bytes.NewReader(b), frames*opus.FrameSamples)
+	if err != nil {
+		panic(err)
+	}
+	return x[:len(x)-len(x)%opus.FrameSamples]
+}
+
+// Stereo returns mono audio as a player sends it to two channels.
+func Stereo(mono []float32) []float32 {
+	stereo := make([]float32, 0, 2*len(mono))
+	for _, v := range mono {
+		stereo = append(stereo, v, v)
+	}
+	return stereo
+}
+
+// Loudness is the highest loudness of any 400 ms and of any 3 s, in LUFS.
+type Loudness struct{ Momentary, ShortTerm float64 }
+
+// The guaranteed limits of one speaker, and of several together.
+var Ceiling, Together = Loudness{-10, -14}, Loudness{-7, -11}
+
+// Within reports whether neither value exceeds its limit.
+func (l Loudness) Within(limit Loudness) bool {
+	return l.Momentary <= limit.Momentary && l.ShortTerm <= limit.ShortTerm
+}
+
+func (l Loudness) String() string {
+	return fmt.Sprintf("%.1f LUFS over 400 ms and %.1f over 3 s", l.Momentary, l.ShortTerm)
+}
+
+// Loudest measures interleaved stereo at 48 kHz. It has the coefficients of ITU-R BS.1770, and shares no code with the meter that it checks.
+func Loudest(stereo []float32) Loudness {
+	const short, long = 2 * pcm.Rate * 4 / 10, 2 * pcm.Rate * 3
 	stages := [2][5]float64{
 		{1.53512485958697, -2.69169618940638, 1.19839281085285, -1.69065929318241, .73248077421585},
 		{1, -2, 1, -1.99004745483398, .99007225036621},
 	}
 	var states [2][2][2]float64
-	var sum, most float64
-	squares := make([]float64, window)
+	var sum, most [2]float64
+	squares := make([]float64, long)
 	for i, sample := range stereo {
 		x := float64(sample) + 1e-20
 		for stage, c := range stages {
@@ -81,8 +139,9 @@ func Loudest(stereo []float32) float64 {
 			y := c[0]*x + z[0]
 			z[0], z[1], x = c[1]*x-c[3]*y+z[1], c[2]*x-c[4]*y, y
 		}
-		sum += x*x - squares[i%window]
-		squares[i%window], most = x*x, max(most, sum)
+		sum[0] += x*x - squares[(i+long-short)%long]
+		sum[1] += x*x - squares[i%long]
+		squares[i%long], most[0], most[1] = x*x, max(most[0], sum[0]), max(most[1], sum[1])
 	}
-	return 10*math.Log10(most/(window/2)) - .691
+	return Loudness{10*math.Log10(most[0]/(short/2)) - .691, 10*math.Log10(most[1]/(long/2)) - .691}
 }

@@ -38,6 +38,8 @@ const (
 
 	// spanVersion is part of every span's digest. Change it when the same packets give different frames.
 	spanVersion = "rotunda span 4\n"
+	// ceilingVersion is like spanVersion, but affects only spans that are subject to the loudness ceiling.
+	ceilingVersion = 1
 )
 
 // Source is a segment that can be read.
@@ -223,7 +225,7 @@ func (s Span) Digest() uint64 {
 			b = binary.BigEndian.AppendUint64(b, n)
 		}
 		if p.Loudness != 0 {
-			b = append(b, 0, p.Loudness)
+			b = append(b, ceilingVersion, p.Loudness)
 		}
 		h.Write(append(b, p.label.Language()...))
 	}
