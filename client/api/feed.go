@@ -20,6 +20,7 @@ type Events struct {
 	Changed func(room.View) (more bool, err error) // called with the current room, and after every change
 	Moved   func(to []Edge)                        // the node is draining and suggests other nodes
 	Pass    func(pass string)                      // receives a token that readmits the user to a locked room at another node
+	Loud    func(speakers []rotunda.SSRC)          // receives the speakers who should lower their volume, with each presence event
 	Broken  func()                                 // the feed was interrupted; Watch reconnects
 }
 
@@ -86,9 +87,13 @@ func (c *Client) handleSideEvent(event string, data []byte, on Events) bool {
 	var payload struct {
 		Edges       []Edge
 		Token, Pass string
+		Loud        []rotunda.SSRC
 	}
 	switch event {
 	case "presence":
+		if on.Loud != nil && json.Unmarshal(data, &payload) == nil {
+			on.Loud(payload.Loud)
+		}
 	case "move":
 		if json.Unmarshal(data, &payload) == nil && on.Moved != nil {
 			c.trust.learn(c.Base, payload.Edges)

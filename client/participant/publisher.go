@@ -211,6 +211,8 @@ func (v *publisher) awaitChange(ctx context.Context, at *api.Client, mon *monito
 		case view := <-v.updates.views:
 			v.p.warnIfUnrecorded(view)
 			v.p.warnIfMuted(view)
+		case loud := <-v.updates.loud:
+			v.p.warnIfLoud(loud)
 		case v.edges = <-v.updates.edges:
 			v.route.learn(basesOf(v.edges))
 		case bases := <-v.updates.moves:

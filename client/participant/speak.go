@@ -148,6 +148,15 @@ type speaker struct {
 	placement  Placement
 	unrecorded bool // the room is being recorded without this speaker
 	audible    bool // the last view showed the speaker unmuted
+	loud       bool // the node last reported the speaker as too loud
+}
+
+// warnIfLoud logs a warning when the node starts to report the speaker as too loud.
+func (p *speaker) warnIfLoud(loud bool) {
+	if loud && !p.loud {
+		p.log.Warn("your audio is too loud and is being turned down; use --level for speech, or ask a host to allow loud audio")
+	}
+	p.loud = loud
 }
 
 // warnIfMuted logs a warning when the speaker is muted, by a host or by another interpreter's takeover.

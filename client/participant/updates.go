@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"time"
 
 	"rotunda"
@@ -29,10 +30,11 @@ type updates struct {
 	lost   chan string     // the node whose event feed was interrupted
 	edges  chan []api.Edge // refreshed list of the nodes that serve the room
 	passes chan string     // token that readmits the user to a locked room at another node
+	loud   chan bool       // whether the user should lower their volume
 }
 
 func newUpdates() updates {
-	return updates{make(chan room.View, 1), make(chan []string, 1), make(chan string, 1), make(chan []api.Edge, 1), make(chan string, 1)}
+	return updates{make(chan room.View, 1), make(chan []string, 1), make(chan string, 1), make(chan []api.Edge, 1), make(chan string, 1), make(chan bool, 1)}
 }
 
 // sendLatest puts v into c, dropping any older value. Each session has one sender at a time.
@@ -49,13 +51,16 @@ func sendLatest[T any](c chan T, v T) {
 
 // follow reads the room's event feed at c's node until ctx ends, the room ends, or the node refuses.
 func (n updates) follow(ctx context.Context, c *api.Client, id rotunda.RoomID) {
+	var own rotunda.SSRC
 	_ = c.Watch(ctx, id, api.Events{ // audio does not depend on the feed
 		Changed: func(v room.View) (bool, error) {
+			own = v.Participants[c.User].SSRC
 			sendLatest(n.views, v)
 			return v.State != room.Ended, nil
 		},
 		Moved:  func(to []api.Edge) { sendLatest(n.moves, basesOf(to)) },
 		Pass:   func(pass string) { sendLatest(n.passes, pass) },
+		Loud:   func(speakers []rotunda.SSRC) { sendLatest(n.loud, slices.Contains(speakers, own)) },
 		Broken: func() { sendLatest(n.lost, c.Base) },
 	})
 }

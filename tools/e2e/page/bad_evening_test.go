@@ -41,7 +41,7 @@ func TestBadEvening(t *testing.T) {
 
 	// Mallory sends noise at full scale. Only he has a ring, and the page names him.
 	stage(mallory, host, room)
-	sendNoise(t, mallory, room, 1)
+	noise := sendNoise(t, mallory, room, 1)
 	ada.waitFor("hears the noise", nil, func(all []heard) (audible bool) {
 		for _, h := range all {
 			if h.Level > 0.2 {
@@ -55,6 +55,10 @@ func TestBadEvening(t *testing.T) {
 	ada.until("sees that Mallory is limited", tile("Mallory", "limited", "true"), e2e.Patience)
 	ada.run(tile("Bob", "speaking", "false") + " && " + tile("Bob", "limited", "false"))
 	ada.screen("evening-blast")
+	his := openBrowser(t, "Mallory", adasVoice.record(t))
+	his.open(link + mallory.Token)
+	his.sees("Your audio is too loud")
+	his.open(node)
 
 	// Two taps silence him, and he cannot undo that.
 	ada.press("Mallory is too loud")
@@ -62,12 +66,23 @@ func TestBadEvening(t *testing.T) {
 	ada.until("sees him silenced", tile("Mallory", "silenced", "true")+" && "+tile("Mallory", "speaking", "false"), e2e.Patience)
 	mallory.Call("DELETE", path+"/participants/"+mallory.User+"/mute", "", http.StatusForbidden, nil)
 	ada.hearsNothing()
+	if !noise.Said("your audio is too loud") {
+		t.Error("rotunda speak has not advised Mallory")
+	}
 
 	// He takes Ada's name, and so does an accomplice. The stage keeps his name, and the queue marks the other.
 	const lookalike = "\u0410da" // with a Cyrillic letter
 	mallory.Call("PATCH", "/v1/profile", `{"name":"Ada"}`, http.StatusOK, nil)
 	e2e.NewCaller(t, node, lookalike).Call("POST", path+"/requests", "{}", http.StatusOK, nil)
 	ada.until("sees the impostor's mark", inQueue(lookalike, "Similar name"), e2e.Patience)
+	ada.clickOn(`//div[@class="request"]/button[@class="row-button"]`) // a musician would be exempted here, before the stage
+	ada.tick("Allow loud audio")
+	e2e.Until(t, "the listener is exempt", func() bool {
+		var view struct{ Exempted []string }
+		host.Call("GET", path, "", http.StatusOK, &view)
+		return len(view.Exempted) == 1
+	})
+	ada.press("Close")
 	ada.press("Decline " + lookalike)
 
 	// Ada bans him. He returns as a new guest.
@@ -92,19 +107,18 @@ func TestBadEvening(t *testing.T) {
 	olga.judges("Mallory", note)
 	ada.sees("Thank you. We have banned this user.")
 
-	banned := openBrowser(t, "Mallory", adasVoice.record(t))
-	banned.open(link + mallory.Token)
+	his.open(link + mallory.Token)
 	for _, words := range []string{"You are banned from this service", "Reason: Harassment", "appeals@example.org"} {
-		banned.sees(words)
+		his.sees(words)
 	}
-	banned.until("sees no note that repeats the ban", `!document.querySelector(".note")`, time.Second)
-	banned.screen("evening-banned")
+	his.until("sees no note that repeats the ban", `!document.querySelector(".note")`, time.Second)
+	his.screen("evening-banned")
 
 	// He returns as a new guest during a raid, and learns why he cannot join.
 	host.Call("PUT", path+"/raid", "", http.StatusOK, nil)
-	banned.open(node + "/r/" + room + "#token=" + e2e.NewCaller(t, node, "Mal").Token)
-	banned.press("Start listening")
-	banned.sees("The host has paused entry for new guests.")
+	his.open(node + "/r/" + room + "#token=" + e2e.NewCaller(t, node, "Mal").Token)
+	his.press("Start listening")
+	his.sees("The host has paused entry for new guests.")
 }
 
 // judges opens the only report in the console, checks its evidence of a blast, and bans the reported user.

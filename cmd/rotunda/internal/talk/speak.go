@@ -54,7 +54,8 @@ The room ends when the command exits, unless you pass --keep. With --regions, th
 never leave those regions.
 
 With --level, speech is made as loud as that of the speakers who use the web page (-23 LUFS) and is sent in
-mono. Do not use it for music. Without it, the file keeps its loudness.
+mono. Do not use it for music. Without it, the file keeps its loudness, and the command warns you if the
+room turns it down.
 
 In a recorded room your audio is left out of the recording unless you give --agree.
 

@@ -21,7 +21,8 @@ export interface Presence {
   roster: readonly Listener[]; // a sample
   profiles: number; // another one when somebody on stage or in the queue shows another picture or says something else of themselves
   poorUplinks: readonly number[]; // SSRCs of the speakers whose connection is poor
-  limited: readonly number[]; // SSRCs of the speakers whom the loudness ceiling is turning down
+  limited: readonly number[]; // SSRCs of the speakers who have sent a blast
+  loud: readonly number[]; // SSRCs of the speakers who should lower their volume
 }
 
 export const nobody: Presence = presenceOf({});
@@ -43,7 +44,8 @@ export function presenceOf(raw: unknown): Presence {
   const roster = Array.isArray(value.roster) ? (value.roster as Listener[]).filter((one) => typeof one?.user === "string" && typeof one.name === "string") : [];
   const ssrcs = (list: unknown) => (Array.isArray(list) ? list.map(count) : []);
   const counts = { listeners: count(value.listeners), waiting: count(value.waiting), questions: count(value.questions), joined: count(value.joined) };
-  return { ...counts, reactions, reactedBy, roster, profiles: count(value.profiles), poorUplinks: ssrcs(value.poorUplinks), limited: ssrcs(value.limited) };
+  const speakers = { poorUplinks: ssrcs(value.poorUplinks), limited: ssrcs(value.limited), loud: ssrcs(value.loud) };
+  return { ...counts, ...speakers, reactions, reactedBy, roster, profiles: count(value.profiles) };
 }
 
 /** Most signs that float at once for one change: what a crowd does is seen, and does not cover the room. */

@@ -156,6 +156,7 @@ export interface View {
   admission?: { signedIn: boolean; members: string[]; link: string }; // of a private room, for its host and co-hosts; link is the hash of the key
   speakerLink?: { by: string; at: string } | null;
   revoked?: Partial<Record<LinkKind, { user: string; name?: string; at: string }>>; // links whose creator lost their role, until they are replaced; only for the host and co-hosts
+  exempted?: string[]; // listeners who will have no loudness ceiling on stage
   invitations: Record<string, { by: string; at: string }>;
   pins: Record<string, Pin>;
   warnings: Record<string, Warning>;

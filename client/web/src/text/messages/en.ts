@@ -245,6 +245,7 @@ export default {
     youReleased: "You can unmute again.",
     loud: "Too loud",
     isLoud: "{name} is too loud",
+    youLoud: "Your audio is too loud and is being turned down. Lower your microphone’s volume. For music, ask a host to allow loud audio.",
     exempt: "Allow loud audio",
     exemptLead: "Their volume is not limited. Use this for a musician whom you trust.",
     ceiling: "Limit loud speakers",

@@ -3,10 +3,10 @@ import type { Participant } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { useStore } from "../shared/store.ts";
 
-/** How long a speaker stays marked after the limiting ends, so that a moderator can find the source of a short burst. */
+/** How long a speaker stays marked after a blast, so that a moderator can find the source of a short burst. */
 const lingerMs = 10_000;
 
-/** useLimited returns a function that reports whether the loudness ceiling has recently turned down a speaker who is still connected and unmuted. */
+/** useLimited returns a function that reports whether a speaker who is still connected and unmuted has recently sent a blast. */
 export function useLimited(session: Session): (person: Participant) => boolean {
   const { limited } = useStore(session.presence);
   const [recent, setRecent] = useState<ReadonlyArray<readonly number[]>>([]);

@@ -43,7 +43,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
   const listed = view.participants[person.user] ?? request;
   const commands = joined && !self && moderates(session.role) && outranks(session.role, role);
   const sanctions = commands && <Sanctions session={session} view={view} person={person} removable={mayDemote(session, view, person.user)} close={close} />;
-  const exempt = view.participants[person.user]?.exempt === true;
+  const exempt = view.participants[person.user]?.exempt === true || view.exempted?.includes(person.user) === true;
   const follow = role === "host" || followed || (onStage(role) && !bot);
   return (
     <Dialog title={<bdi translate={false}>{person.name}</bdi>} close={close}>
@@ -71,7 +71,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
       </div>
       {commands && <Commands session={session} view={view} person={person} role={role} close={close} />}
       {!onStage(role) && sanctions}
-      {commands && role === "speaker" && view.policy?.loudnessCeiling !== "off" && (exempt || lastingRole(session) !== "speaker") && (
+      {commands && !moderates(role) && view.policy?.loudnessCeiling !== "off" && (exempt || lastingRole(session) !== "speaker") && (
         <SavedSwitch
           label={text.moderation.exempt}
           lead={text.moderation.exemptLead}

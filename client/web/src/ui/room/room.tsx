@@ -183,7 +183,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
           {crowded(sound) && <p class="held">{positionOf(sound) > 0 ? text.refused.inLine({ position: positionOf(sound) }) : text.refused.wait}</p>}
           {restarts && <p class="held">{text.room.restarts}</p>}
           {delayed && <p class="held">{text.room.delayed}</p>}
-          <PoorUplink session={session} view={view} />
+          <SpeakerAdvice session={session} view={view} />
           <Turn session={session} view={view} />
           {(view.questions?.current ?? view.poll) && <Spotlight session={session} view={view} />}
           <Pins session={session} view={view} queued={runs} />
@@ -217,10 +217,12 @@ function Held({ view }: { view: View }): JSX.Element | null {
   return view.heldUntil ? <p class="held">{text.room.held({ when: when(view.heldUntil, now) })}</p> : null;
 }
 
-/** PoorUplink warns a speaker while their audio arrives badly at their node. */
-function PoorUplink({ session, view }: { session: Session; view: View }): JSX.Element | null {
+/** SpeakerAdvice warns a speaker while their audio is too loud, or arrives badly at their node. */
+function SpeakerAdvice({ session, view }: { session: Session; view: View }): JSX.Element | null {
   const app = useApp();
-  const advice = useUplinkAdvice(session, view);
+  const { loud } = useStore(session.presence);
+  const uplink = useUplinkAdvice(session, view);
+  const advice = uplink || (loud.includes(view.participants[session.me ?? ""]?.ssrc ?? -1) ? text.moderation.youLoud : "");
   useEffect(() => {
     if (advice) app.say(advice);
   }, [advice]);
