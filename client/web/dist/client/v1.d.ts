@@ -472,6 +472,7 @@ export interface View {
         name?: string;
         at: string;
     }>>;
+    exempted?: string[];
     invitations: Record<string, {
         by: string;
         at: string;

@@ -1,0 +1,1 @@
+import"./chunk-HBKMJS6O.js";

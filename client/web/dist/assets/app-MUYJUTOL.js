@@ -1,1 +1,0 @@
-import"./chunk-YI6TCKRN.js";

@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-A5IGCTB6.js";import"./chunk-NXVX3WSD.js";import"./chunk-LFE2VMLY.js";import"./chunk-XYY4WGPU.js";import"./chunk-Z3F5RFLX.js";import"./chunk-3TGHBOVT.js";import"./chunk-HAHDLW2V.js";import"./chunk-DPP4LJGZ.js";import"./chunk-H4HIF7UY.js";import"./chunk-YI6TCKRN.js";export{a as ProfileSheet};

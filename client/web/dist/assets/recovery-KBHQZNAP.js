@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d}from"./chunk-3TGHBOVT.js";import"./chunk-HAHDLW2V.js";import"./chunk-H4HIF7UY.js";import"./chunk-YI6TCKRN.js";export{b as RecoveryOffer,c as RecoverySheet,d as ReplacedLink,a as markUnsaved};
