@@ -21,10 +21,10 @@ import (
 type Entry struct {
 	room.Summary
 
-	start    int64  // start time, or creation time if not started, in Unix milliseconds
-	language string // primary language, such as "pt" for pt-BR; empty if unset
-	words    string // title, host name and tags, normalized for search
-	skeleton string // of the host's name, unless the room has ended
+	start     int64    // start time, or creation time if not started, in Unix milliseconds
+	language  string   // primary language, such as "pt" for pt-BR; empty if unset
+	words     string   // title, host name and tags, normalized for search
+	skeletons []string // of the host's name, unless the room has ended
 }
 
 // NewEntry returns the entry for a room. The argument before is the room's previous entry, or nil. NewEntry reuses the
@@ -36,8 +36,12 @@ func NewEntry(s room.Summary, before *Entry) *Entry {
 	} else {
 		e.words = sanitize.Fold(strings.Join(append([]string{s.Title, s.HostName}, s.Tags...), "\n"))
 	}
-	if s.State != room.Ended {
-		e.skeleton = sanitize.Skeleton(s.HostName)
+	switch {
+	case s.State == room.Ended:
+	case before != nil && before.HostName == s.HostName && before.skeletons != nil:
+		e.skeletons = before.skeletons
+	default:
+		e.skeletons = sanitize.Skeletons(s.HostName)
 	}
 	return e
 }

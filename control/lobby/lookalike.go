@@ -1,30 +1,38 @@
 package lobby
 
-import "rotunda"
+import (
+	"slices"
 
-// Lookalikes returns the rooms of a page that may imitate another host. A room that has not ended does so if the oldest public room in
-// the indexes whose host has a confusable name belongs to another user.
+	"rotunda"
+)
+
+// Lookalikes returns the open rooms of a page whose host's name is similar to that of another host with a public room in the indexes.
+// It treats both hosts alike, because nothing shows whether one imitates the other.
 func Lookalikes(page []*Entry, indexes ...Index) map[rotunda.RoomID]bool {
-	oldest := map[string]*Entry{}
+	hosts := map[string][]rotunda.UserID{} // up to two for each skeleton
 	for _, e := range page {
-		if e.skeleton != "" {
-			oldest[e.skeleton] = nil
+		for _, key := range e.skeletons {
+			hosts[key] = nil
 		}
 	}
-	if len(oldest) == 0 {
+	if len(hosts) == 0 {
 		return nil
 	}
 	for _, index := range indexes {
 		for _, e := range index.entries {
-			if first, wanted := oldest[e.skeleton]; wanted && e.Listed() && (first == nil || e.CreatedAt.Before(first.CreatedAt)) {
-				oldest[e.skeleton] = e
+			for _, key := range e.skeletons {
+				if found, wanted := hosts[key]; wanted && e.Listed() && len(found) < 2 && !slices.Contains(found, e.Host) {
+					hosts[key] = append(found, e.Host)
+				}
 			}
 		}
 	}
 	marked := map[rotunda.RoomID]bool{}
 	for _, e := range page {
-		if first := oldest[e.skeleton]; first != nil && first.Host != e.Host && !e.CreatedAt.Before(first.CreatedAt) {
-			marked[e.ID] = true
+		for _, key := range e.skeletons {
+			if slices.ContainsFunc(hosts[key], func(u rotunda.UserID) bool { return u != e.Host }) {
+				marked[e.ID] = true
+			}
 		}
 	}
 	return marked

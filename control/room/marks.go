@@ -2,6 +2,7 @@ package room
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"rotunda"
@@ -44,7 +45,7 @@ type lookalikes struct {
 func (s *State) lookalikes() lookalikes {
 	l := lookalikes{owner: s.Owner(), ranks: map[string]int{}}
 	add := func(name string, rank int) {
-		if key := sanitize.Skeleton(name); key != "" {
+		for _, key := range sanitize.Skeletons(name) {
 			l.ranks[key] = max(l.ranks[key], rank)
 		}
 	}
@@ -57,9 +58,9 @@ func (s *State) lookalikes() lookalikes {
 	return l
 }
 
-// has reports whether a name with the given skeleton looks like that of a moderator who outranks u.
-func (l lookalikes) has(u rotunda.UserID, role rotunda.Role, skeleton string) bool {
-	return u != l.owner && l.ranks[skeleton] > role.Rank()
+// has reports whether a name with the given skeletons looks like that of a moderator who outranks u.
+func (l lookalikes) has(u rotunda.UserID, role rotunda.Role, skeletons []string) bool {
+	return u != l.owner && slices.ContainsFunc(skeletons, func(key string) bool { return l.ranks[key] > role.Rank() })
 }
 
 // banIndex holds the time of the earliest ban for each name's skeleton and for each network.
@@ -71,7 +72,7 @@ func (s *State) indexBans() banIndex {
 		if !r.Ban {
 			continue
 		}
-		if key := sanitize.Skeleton(r.Name); key != "" {
+		for _, key := range sanitize.Skeletons(r.Name) {
 			put(&b.names, key, earlier(b.names[key], r.At))
 		}
 		if r.Network != "" {

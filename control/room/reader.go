@@ -1,6 +1,8 @@
 package room
 
 import (
+	"slices"
+
 	"rotunda"
 	"rotunda/control/sanitize"
 )
@@ -79,11 +81,12 @@ func (s *State) queueFor(r Reader) ViewQueue {
 		bans = s.indexBans()
 	}
 	list := func(a Ask) {
-		skeleton := sanitize.Skeleton(a.Name)
+		skeletons := sanitize.Skeletons(a.Name)
 		line.Requests[a.User] = ViewRequest{
 			Name: a.Name, At: a.At, Order: a.Order, Note: a.Note, Bot: s.IsBot(a.User), NewGuest: a.NewGuest, Avatar: clonePointer(a.Avatar),
-			Lookalike:  similar.has(a.User, rotunda.Listener, skeleton),
-			BannedName: a.follows(bans.names[skeleton]), BannedNetwork: a.follows(bans.networks[a.Network]),
+			Lookalike:     similar.has(a.User, rotunda.Listener, skeletons),
+			BannedName:    slices.ContainsFunc(skeletons, func(key string) bool { return a.follows(bans.names[key]) }),
+			BannedNetwork: a.follows(bans.networks[a.Network]),
 		}
 	}
 	for _, a := range s.queue.first(s.listed(r)) {

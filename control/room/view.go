@@ -243,7 +243,7 @@ func (s *State) ViewAs(r Reader) View {
 		v.Participants[u] = ViewParticipant{
 			Name: p.Name, Role: p.Role, Muted: p.Muted, SSRC: p.SSRC, Live: p.Live, Node: p.Node, Since: p.Since, Away: unlessZero(p.Away), Bot: s.IsBot(u),
 			Lost: unlessZero(p.Lost), Avatar: clonePointer(p.Avatar), Silenced: s.Silenced(u), Exempt: p.Exempt,
-			Lookalike: similar.has(u, p.Role, sanitize.Skeleton(p.Name)),
+			Lookalike: similar.has(u, p.Role, sanitize.Skeletons(p.Name)),
 		}
 	}
 	for i, t := range s.Talk() {

@@ -60,7 +60,7 @@ var homes = map[string][]string{
 	"golang.org/x/sync/singleflight":          {"control/people", "node/feature/recording", "node/feature/recording/store", "node/webserver/webapp"},
 	"golang.org/x/sys/unix":                   {"cascade/link", "internal/hugepage", "node/internal/timer", "node/media"},
 	"golang.org/x/text/encoding/unicode":      {"internal/textfile"},
-	"github.com/mtibben/confusables":          {"control/sanitize"},
+	"go.mau.fi/util":                          {"control/sanitize"},
 	"golang.org/x/text/unicode/norm":          {"control/sanitize"},
 	"golang.org/x/time/rate":                  {"*"},
 	"google.golang.org/protobuf":              {"internal/fields"},

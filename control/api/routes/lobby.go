@@ -40,7 +40,7 @@ type (
 		room.Summary
 		Listeners *int `json:"listeners,omitempty" example:"120" doc:"The approximate number of listeners across the mesh. Omitted if this node has no count."`
 
-		Lookalike bool `json:"lookalike,omitempty" example:"true" doc:"Whether hostName looks like the name of another host, who has an older public room."`
+		Lookalike bool `json:"lookalike,omitempty" example:"true" doc:"Whether another host of a public room has a similar name. Both are marked."`
 	}
 	listBody struct {
 		Rooms      []listedRoom `json:"rooms" nullable:"false" doc:"The rooms on this page."`

@@ -92,9 +92,12 @@ func TestHostileCaller(t *testing.T) {
 		expect(strings.Contains(string(e.Data), campus), false, "an address in "+string(e.Data))
 	}
 
-	copied := n.want(201, "POST", "/v1/rooms", agains, `{"title":"Tides"}`).body["id"]
 	n.want(201, "POST", "/v1/rooms", ada, `{"title":"Ebb"}`)
 	for _, listed := range n.want(200, "GET", "/v1/rooms", "", "").body["rooms"].([]any) {
-		expect(field(listed, "lookalike") == true, field(listed, "id") == copied, "the lobby's mark of "+field(listed, "hostName").(string))
+		expect(field(listed, "lookalike"), nil, "the lobby's mark of its only host")
+	}
+	n.want(201, "POST", "/v1/rooms", agains, `{"title":"Tides"}`)
+	for _, listed := range n.want(200, "GET", "/v1/rooms", "", "").body["rooms"].([]any) {
+		expect(field(listed, "lookalike"), true, "the lobby's mark of "+field(listed, "hostName").(string))
 	}
 }
