@@ -207,6 +207,8 @@ type Event struct {
 	Duration Seconds `json:"duration,omitempty"`
 	// KeptBytes is the size of a replay that an EventRecordEdited keeps. See KeepRecording.
 	KeptBytes int64 `json:"keptBytes,omitempty"`
+	// CutOut lists the speakers whose consent that event does not extend. See Consent.CutOut.
+	CutOut []rotunda.UserID `json:"cutOut,omitempty"`
 	// Keep is the retention period that the user of an EventRecordAgreed has consented to; 0 if it is unknown.
 	Keep Seconds `json:"keep,omitempty"`
 

@@ -61,6 +61,8 @@ type Consent struct {
 	At          time.Time `json:"at"`
 	Name        string    `json:"name,omitempty"` // the user's display name when they consented
 	Keep        Seconds   `json:"keep,omitempty"` // the retention period that the text stated; 0 if it is unknown
+	// CutOut is set if the replay was kept without this speaker. The consent then ends with its own period, even if the cuts are undone.
+	CutOut bool `json:"cutOut,omitempty"`
 }
 
 // Record starts recording all users who consent. It also counts as the actor's consent, unless the actor is a manager.
@@ -246,7 +248,7 @@ func (s *State) applyRecording(e Event) {
 		if e.Edit == nil {
 			return
 		}
-		s.Recording.Kept.apply(e)
+		s.applyKeeping(e)
 		if e.Edit.Access == AccessPublic && s.Recording.Edit.Access != AccessPublic {
 			s.Recording.PublishedBy = e.By
 		}

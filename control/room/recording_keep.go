@@ -95,14 +95,18 @@ func (s *Summary) RecordingExpired(now time.Time, r Retention) bool {
 
 // KeepRecording keeps a published replay until it is unpublished. It counts as the actor's consent to that, unless the actor is
 // a manager. The caller checks the expiry and the owner's storage limit.
-type KeepRecording struct{ Bytes int64 }
+type KeepRecording struct {
+	Bytes  int64
+	CutOut []rotunda.UserID // the speakers who have no speech in the edited replay
+}
 
 // Name returns the command name of [EditRecording], because it needs the same permissions.
 func (KeepRecording) Name() string                         { return EditRecording{}.Name() }
 func (KeepRecording) subject(*State, Actor) rotunda.UserID { return "" }
 
 func (c KeepRecording) decide(d *draft) error {
-	switch missing := d.NotConsentingToKeep(d.actor.User); {
+	limited := d.NotConsentingToKeep(d.actor.User)
+	switch missing := slices.DeleteFunc(slices.Clone(limited), func(u rotunda.UserID) bool { return slices.Contains(c.CutOut, u) }); {
 	case d.Recording.Kept.Active():
 		return nil
 	case d.Phase != Ended || d.Recording.Edit.Access != AccessPublic:
@@ -112,7 +116,7 @@ func (c KeepRecording) decide(d *draft) error {
 	case c.Bytes <= 0:
 		return fmt.Errorf("the recording has no audio: %w", ErrConflict)
 	}
-	d.emit(Event{Type: EventRecordEdited, Edit: new(d.Recording.Edit), KeptBytes: c.Bytes})
+	d.emit(Event{Type: EventRecordEdited, Edit: new(d.Recording.Edit), KeptBytes: c.Bytes, CutOut: limited})
 	return nil
 }
 
@@ -127,11 +131,22 @@ func (s *State) NotConsentingToKeep(caller rotunda.UserID) (users []rotunda.User
 	return users
 }
 
-// apply applies an EventRecordEdited.
-func (k *Keeping) apply(e Event) {
-	switch {
+// ConsentExpired reports whether u was cut out of a kept replay, and the period to which they consented has passed. Their audio is
+// then hidden. Package expiry decides when it is deleted.
+func (s *State) ConsentExpired(u rotunda.UserID, now time.Time, r Retention) bool {
+	consent := s.agreed[u]
+	return consent.CutOut && now.After(r.within(consent.Keep).Expiry(now, s.RetainedFrom(), Keeping{}))
+}
+
+// applyKeeping applies an EventRecordEdited.
+func (s *State) applyKeeping(e Event) {
+	switch k := &s.Recording.Kept; {
 	case e.KeptBytes > 0:
 		*k = Keeping{Bytes: e.KeptBytes}
+		for u, consent := range s.agreed {
+			consent.CutOut = slices.Contains(e.CutOut, u)
+			s.agreed[u] = consent
+		}
 	case k.Active() && e.Edit.Access != AccessPublic:
 		*k = Keeping{Unpublished: e.At, Released: k.Bytes}
 	}

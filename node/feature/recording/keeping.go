@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"rotunda"
@@ -21,8 +22,9 @@ const profileRefresh = 7 * 24 * time.Hour
 
 // keepConfig holds what the routes need to keep published replays.
 type keepConfig struct {
-	limit int64 // bytes for each owner
-	size  func(context.Context, rotunda.RoomID) (int64, error)
+	limit  int64 // bytes for each owner
+	size   func(context.Context, rotunda.RoomID) (int64, error)
+	cutOut func(context.Context, rotunda.RoomID, []rotunda.SSRC) ([]rotunda.SSRC, error) // see store.Store.CutOut
 }
 
 type keepingBody struct {
@@ -33,6 +35,8 @@ type keepingBody struct {
 	Size     int64      `json:"size" doc:"The bytes of all recorded audio, including trimmed parts." example:"14420000"`
 	Used     int64      `json:"used" doc:"The bytes of the owner's kept replays." example:"144200000"`
 	Limit    int64      `json:"limit" doc:"The owner's storage limit in bytes." example:"2000000000"`
+
+	cutOut []rotunda.UserID
 }
 
 // The values of keepingBody.Obstacle.
@@ -57,7 +61,8 @@ func (a *routes) registerKeeping() {
 	api.Register(a, api.Operation{
 		ID: "keepRecording", Storage: api.Reserved, Method: http.MethodPut, Path: path, Tag: tag, Summary: "Keep a published replay",
 		About: "Suspends the retention period until the replay is unpublished. Every speaker except the caller must have consented with " +
-			"whilePublished, and the replay must fit into the owner's storage limit. Only the recording's owner and the room's back end can keep it.",
+			"whilePublished or be wholly cut out, and the replay must fit into the owner's storage limit. " +
+			"Only the recording's owner and the room's back end can keep it.",
 		NeedsToken: true, Consistency: api.Strict, Errors: refusals,
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *api.RoomCall) (*api.RoomResponse, error) {
@@ -70,7 +75,7 @@ func (a *routes) registerKeeping() {
 		case status.Obstacle == obstacleLimit:
 			return nil, fmt.Errorf("the replay has %d bytes, and its owner uses %d of %d: %w", status.Size, status.Used, status.Limit, room.ErrConflict)
 		}
-		if s, err = a.Execute(ctx, s.ID, room.KeepRecording{Bytes: status.Size}); err != nil {
+		if s, err = a.Execute(ctx, s.ID, room.KeepRecording{Bytes: status.Size, CutOut: status.cutOut}); err != nil {
 			return nil, err
 		}
 		return a.RoomResponse(s, room.Reader{User: access.ReaderOf(api.ClaimsOf(ctx), s)}), nil
@@ -108,8 +113,8 @@ func (a *routes) keepingOf(ctx context.Context, id rotunda.RoomID) (s *room.Stat
 	if b.Size, err = a.keeping.size(ctx, id); err != nil {
 		return nil, b, a.recordingError(s, err)
 	}
-	for _, u := range s.NotConsentingToKeep(api.ClaimsOf(ctx).User) {
-		b.Speakers = append(b.Speakers, cmp.Or(s.Consents()[u].Name, string(u)))
+	if b.Speakers, b.cutOut, err = a.notConsenting(ctx, s); err != nil {
+		return nil, b, a.recordingError(s, err)
 	}
 	switch {
 	case len(b.Speakers) > 0:
@@ -118,6 +123,40 @@ func (a *routes) keepingOf(ctx context.Context, id rotunda.RoomID) (s *room.Stat
 		b.Obstacle = obstacleLimit
 	}
 	return s, b, nil
+}
+
+// notConsenting divides the speakers who consented only to the retention period into the names of those in the replay, and the others.
+func (a *routes) notConsenting(ctx context.Context, s *room.State) (names []string, cutOut []rotunda.UserID, err error) {
+	users := s.NotConsentingToKeep(api.ClaimsOf(ctx).User)
+	if len(users) == 0 {
+		return nil, nil, nil
+	}
+	var tracks []rotunda.SSRC
+	for _, u := range users {
+		tracks = append(tracks, s.SSRC(u))
+	}
+	silent, err := a.keeping.cutOut(ctx, s.ID, tracks)
+	for _, u := range users {
+		if slices.Contains(silent, s.SSRC(u)) {
+			cutOut = append(cutOut, u)
+		} else {
+			names = append(names, cmp.Or(s.Consents()[u].Name, string(u)))
+		}
+	}
+	return names, cutOut, err
+}
+
+// withdrawExpired withdraws the expired consents of a kept replay after the grace, which deletes those speakers' audio and captions.
+func withdrawExpired(ctx context.Context, h *feature.Host, s *room.State) error {
+	horizon := h.Expiry.Horizon()
+	for _, u := range s.NotConsentingToKeep("") {
+		if s.ConsentExpired(u, horizon.Time, horizon.Replays) {
+			if _, err := h.Control.Do(ctx, s.ID, room.Actor{System: true}, room.WithdrawConsent{User: u}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // expiry returns the time until which the recording of an ended room exists at least, unless it is deleted.
@@ -142,6 +181,6 @@ func extendProfile(ctx context.Context, h *feature.Host, s *room.State) error {
 // maintain returns the feature's Prune hook.
 func maintain(h *feature.Host, plays *playCounter) func(context.Context, *room.State) error {
 	return func(ctx context.Context, s *room.State) error {
-		return errors.Join(plays.prune(ctx, s), extendProfile(ctx, h, s))
+		return errors.Join(plays.prune(ctx, s), extendProfile(ctx, h, s), withdrawExpired(ctx, h, s))
 	}
 }

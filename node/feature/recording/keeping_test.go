@@ -47,8 +47,11 @@ func TestOperatorLimitsKeptReplays(t *testing.T) {
 func TestKeepingRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &routes{
-			offer:   api.RecordingOffer{Allowed: true, Keep: room.Retention{Period: time.Hour}},
-			keeping: keepConfig{100, func(context.Context, rotunda.RoomID) (int64, error) { return 60, nil }},
+			offer: api.RecordingOffer{Allowed: true, Keep: room.Retention{Period: time.Hour}},
+			keeping: keepConfig{
+				limit: 100, size: func(context.Context, rotunda.RoomID) (int64, error) { return 60, nil },
+				cutOut: func(context.Context, rotunda.RoomID, []rotunda.SSRC) ([]rotunda.SSRC, error) { return nil, nil },
+			},
 		}
 		n := featuretest.NewNode(t, "n1", new(eventlog.Memory), func(c *api.Config) { c.Extensions = append(c.Extensions, a.extension()) })
 		ada, bob := apitest.Bearer(t, "ada", nil), apitest.Bearer(t, "bob", nil)

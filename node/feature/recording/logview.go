@@ -74,6 +74,10 @@ func (l logView) room(ctx context.Context, id rotunda.RoomID) (r store.Room, err
 	for u, agreement := range s.Consents() {
 		ssrc := s.SSRC(u)
 		r.ConsentedAt[ssrc] = agreement.At
+		if s.ConsentExpired(u, l.now(), l.keep) {
+			delete(r.Speakers, ssrc)
+			r.Lapsed = append(r.Lapsed, ssrc)
+		}
 		// A user who deleted their profile after consenting has thereby withdrawn consent.
 		if at, _ := l.forgotten(u); at.After(agreement.At) {
 			if delete(r.Speakers, ssrc); ssrc != 0 {

@@ -19,7 +19,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	s := New(Config{
 		Rooms: h.Control, Table: h.Log.Table, Forgotten: h.People.Forgotten, Keep: h.Retention(), Space: h.Log.Space,
 		Attachments: func() feature.Attachments { a, _ := feature.Find[feature.Attachments](h.Features); return a },
-		Jobs:        h.Jobs, Now: h.Mesh.Now, Horizon: h.Expiry.Horizon, Logger: h.Logger,
+		Jobs:        h.Jobs, Now: h.Mesh.Now, Wall: h.Expiry.Now, Horizon: h.Expiry.Horizon, Logger: h.Logger,
 	})
 	recordings := func() (feature.Recordings, bool) { return feature.Find[feature.Recordings](h.Features) }
 	return feature.Feature{

@@ -76,6 +76,16 @@ func (l Line) withdrawn(s *room.State, forgotten forgottenFunc) bool {
 	return false
 }
 
+// expired reports whether one of the line's consents has expired. Such a line is hidden, but not yet deleted.
+func (l Line) expired(s *room.State, now time.Time, keep room.Retention) bool {
+	for u := range l.Consents {
+		if s.ConsentExpired(u, now, keep) {
+			return true
+		}
+	}
+	return false
+}
+
 // latest returns the last version of each line, sorted by start time. It omits lines whose last version has no text.
 func latest(stored []Line) []Line {
 	var lines []Line

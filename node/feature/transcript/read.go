@@ -51,7 +51,8 @@ func (s *Service) Read(ctx context.Context, id rotunda.RoomID) (Transcript, erro
 	if err != nil {
 		return Transcript{}, err
 	}
-	lines = slices.DeleteFunc(slices.Clone(lines), func(l Line) bool { return l.withdrawn(state, s.cfg.Forgotten) })
+	now := s.cfg.Wall()
+	lines = slices.DeleteFunc(slices.Clone(lines), func(l Line) bool { return l.withdrawn(state, s.cfg.Forgotten) || l.expired(state, now, s.cfg.Keep) })
 	return Transcript{Lines: lines, Truncated: h.Truncated}, nil
 }
 

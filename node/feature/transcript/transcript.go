@@ -72,6 +72,7 @@ type Config struct {
 	Jobs        *jobstatus.Board // may be nil
 
 	Now    func() time.Time // nil: time.Now
+	Wall   func() time.Time // the clock by which consents expire; nil: Now
 	Logger *slog.Logger     // nil disables logging
 }
 
@@ -103,6 +104,9 @@ type writer struct {
 func New(cfg Config) *Service {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
+	}
+	if cfg.Wall == nil {
+		cfg.Wall = cfg.Now
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if cfg.Attachments == nil {

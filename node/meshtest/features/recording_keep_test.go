@@ -19,6 +19,7 @@ import (
 	"rotunda/client/api"
 	"rotunda/control/auth/token"
 	"rotunda/control/expiry"
+	"rotunda/control/room"
 	"rotunda/node"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
@@ -86,6 +87,41 @@ func TestKeptReplayPlaysAYearLater(t *testing.T) {
 		wantEpisodeTones(t, ada, kept, false)
 		skip(2 * day)
 		wantExpired(t, ada, kept)
+	})
+}
+
+// A speaker who is wholly cut out does not prevent keeping. His audio expires with his consent, even if the cut is undone.
+func TestKeptReplayOutlastsACutSpeaker(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const day = 24 * time.Hour
+		edit := func(c *config.Config, _ *node.Options) { c.Recording.Allowed = true }
+		m := meshtest.StartWith(t, meshtest.Options{Edit: edit, CertLife: 1000 * day}, meshtest.Regions[0])
+		ada, began := m.Nth(0).Guest("Ada"), time.Now()
+		id := publishEpisode(ada, m.Nth(0).Guest("Bob"), "")
+		path, middle := api.RoomPath(id, "/recording"), began.Add(3*time.Second)
+		cuts := []room.Cut{{From: began, Until: middle}, {From: middle, Until: time.Now()}}
+		for i, status := range []int{http.StatusConflict, http.StatusOK} {
+			ada.Do("PATCH", "/rooms/"+string(id)+"/recording", map[string]any{"addCuts": cuts[i : i+1]}, nil, http.StatusOK)
+			ada.Expect(status, "PUT", path+"/keep", "")
+		}
+		ada.Do("PATCH", "/rooms/"+string(id)+"/recording", map[string]any{"removeCuts": cuts}, nil, http.StatusOK)
+		wantBob := func(want bool) {
+			t.Helper()
+			wantEpisodeTones(t, ada, id, want)
+			meshtest.WantText(t, "the transcript", ada.Expect(http.StatusOK, "GET", path+"/transcript", ""), want, "Bob speaks.")
+		}
+		m.Nth(0).LeapClock(31 * day)
+		wantBob(false)
+		m.Nth(0).LeapClock(-31 * day)
+		wantBob(true)
+
+		m.Stop(m.Nth(0))
+		time.Sleep(31 * day)
+		ada = m.SkipGrace(m.Restart(m.Nth(0))).SignIn(token.Claims{User: ada.User, Name: "Ada"})
+		time.Sleep(65 * time.Second) // two rounds of retention
+		wantBob(false)
+		recordedPackets(t, id, m.Nth(0)) // fails if the disk has a second speaker
 	})
 }
 

@@ -93,7 +93,10 @@ func (c *comparer) compareRoom(ctx context.Context, id rotunda.RoomID) (settled 
 	if err != nil {
 		return false, err
 	}
-	unknown := slices.ContainsFunc(speech(own), func(p segmentInfo) bool { return room.Unknown || !p.consented(room.Speakers) && recorder == nil })
+	unlogged := func(ssrc rotunda.SSRC) bool { return !room.Speakers[ssrc] && !slices.Contains(room.Lapsed, ssrc) }
+	unknown := slices.ContainsFunc(speech(own), func(p segmentInfo) bool {
+		return room.Unknown || slices.ContainsFunc(p.speakers(), unlogged) && recorder == nil
+	})
 	if unknown && !c.rooms.get(id).unknown {
 		c.cfg.Logger.Warn("keeping a recording that the log does not account for", "room", id, "room_known", !room.Unknown)
 	}

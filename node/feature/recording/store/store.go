@@ -96,6 +96,7 @@ type Config struct {
 type Room struct {
 	Speakers    map[rotunda.SSRC]bool      // speakers who currently consent
 	ConsentedAt map[rotunda.SSRC]time.Time // when each speaker consented
+	Lapsed      []rotunda.SSRC             // speakers whose consent has expired; their audio is hidden until it is withdrawn
 	Withdrawn   map[rotunda.SSRC]time.Time // each speaker's latest withdrawal, even if they consented again
 	Delete      Reason                     // why the whole recording must be deleted; empty: it is kept
 	Expired     bool                       // the recording is not played, but is stored and replicated until Delete is set
