@@ -64,8 +64,9 @@ func (a *Router) CheckPolicy(e room.PolicyEdit) error {
 // EvidenceOffer describes how the node keeps the evidence of reports.
 type EvidenceOffer struct {
 	Audio bool // the evidence includes the reported speaker's last minute
-	// Keep is called after a report was stored. s is nil if the report concerns no room.
-	Keep func(ctx context.Context, s *room.State, r people.Report)
+	// Keep is called after a report was stored. s is nil if the report concerns no room. audible says whether the report is about
+	// speech that its reporter was allowed to hear.
+	Keep func(ctx context.Context, s *room.State, r people.Report, audible bool)
 }
 
 // OfferEvidence declares that reports have evidence. Call it from Extension.Routes.

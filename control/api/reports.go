@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -94,7 +95,21 @@ func (a *Router) ReportOperation(op Operation) Operation {
 }
 
 // FileReport sends the caller's report about a room to the operator. r holds its subject, reason and note.
-func (a *Router) FileReport(ctx context.Context, s *room.State, r people.Report) (_ *BodyOf[Report], err error) {
+func (a *Router) FileReport(ctx context.Context, s *room.State, r people.Report) (*BodyOf[Report], error) {
+	return a.fileReport(ctx, s, r, false)
+}
+
+// FileSpeechReport is like FileReport, but its evidence can include audio if the caller may listen. pass is as for MayListen.
+func (a *Router) FileSpeechReport(ctx context.Context, s *room.State, r people.Report, pass string) (*BodyOf[Report], error) {
+	c := ClaimsOf(ctx)
+	err := a.MayListen(s, c, pass)
+	if errors.Is(err, room.ErrEnded) && (!s.Locked() || c.User == s.Host || s.Role(c.User).OnStage()) { // a report may follow the end
+		err = s.CheckRaid(c.User, c.GuestCreated(), time.Time{})
+	}
+	return a.fileReport(ctx, s, r, err == nil)
+}
+
+func (a *Router) fileReport(ctx context.Context, s *room.State, r people.Report, audible bool) (_ *BodyOf[Report], err error) {
 	c := ClaimsOf(ctx)
 	if r.By = c.User; s == nil {
 		r.ByName = c.Name
@@ -108,7 +123,7 @@ func (a *Router) FileReport(ctx context.Context, s *room.State, r people.Report)
 		return nil, err
 	}
 	if keep := a.offers.Evidence.Keep; keep != nil {
-		keep(ctx, s, r)
+		keep(ctx, s, r, audible)
 	}
 	return &BodyOf[Report]{Body: ReportOf(r)}, nil
 }

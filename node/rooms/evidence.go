@@ -104,9 +104,9 @@ func (b *speakerBuffer) newest() time.Time {
 	return b.last
 }
 
-// LastWords returns the last minute that a speaker sent to a room's audience, as it was before the loudness ceiling. It omits what
-// arrived before since. The result has no file if this node has no such audio.
-func (rs *Rooms) LastWords(id rotunda.RoomID, user rotunda.UserID, since time.Time) (live.Rewound, error) {
+// LastWords returns the last minute that a speaker sent to a room's audience, as it was before the loudness ceiling.
+// The result has no file if this node has no such audio.
+func (rs *Rooms) LastWords(id rotunda.RoomID, user rotunda.UserID) (live.Rewound, error) {
 	w := rs.cfg.lastWords
 	if w == nil {
 		return live.Rewound{}, nil
@@ -117,9 +117,7 @@ func (rs *Rooms) LastWords(id rotunda.RoomID, user rotunda.UserID, since time.Ti
 	if b == nil || time.Since(b.newest()) > lastWordsLife {
 		return live.Rewound{}, nil
 	}
-	since = rs.cfg.Mesh.Local(since)
-	kept := b.audio.replay(b.newest(), live.RewindQuery{Last: egress.RewindMax})
-	return encodeRewind(slices.DeleteFunc(kept, func(k egress.Kept) bool { return k.At.Before(since) }))
+	return encodeRewind(b.audio.replay(b.newest(), live.RewindQuery{Last: egress.RewindMax}))
 }
 
 // ExpireLastWords frees the buffers that LastWords no longer returns. Call it periodically.

@@ -17,6 +17,11 @@ type (
 		Note   string         `json:"note,omitempty" maxLength:"8000" example:"For ten minutes now." doc:"At most 2,000 characters. Line breaks are allowed."`
 		Danger bool           `json:"danger,omitempty" example:"false" doc:"Someone is in danger. The operator is alerted at once."`
 	}
+	roomReportCall struct {
+		api.RoomCall
+		Pass string `query:"pass" maxLength:"256" example:"x4ab" doc:"The pass that shows that you may listen to a locked room."`
+		Body reportBody
+	}
 	hostReportCall struct {
 		User string `path:"user" maxLength:"128" example:"g_7h2k9m4p" doc:"The host's user ID."`
 		Body api.NoticeBody
@@ -59,7 +64,7 @@ func (a *routes) registerReports() {
 // listMax is how many entries one answer has at most.
 const listMax = 100
 
-func (a *routes) report(ctx context.Context, in *api.RoomAnd[reportBody]) (*api.BodyOf[api.Report], error) {
+func (a *routes) report(ctx context.Context, in *roomReportCall) (*api.BodyOf[api.Report], error) {
 	c, id := api.ClaimsOf(ctx), rotunda.RoomID(in.Room)
 	if err := c.For(id); err != nil {
 		return nil, err
@@ -68,7 +73,7 @@ func (a *routes) report(ctx context.Context, in *api.RoomAnd[reportBody]) (*api.
 	if err != nil {
 		return nil, err
 	}
-	return a.FileReport(ctx, s, people.Report{User: in.Body.User, Reason: in.Body.Reason, Note: in.Body.Note, Danger: in.Body.Danger})
+	return a.FileSpeechReport(ctx, s, people.Report{User: in.Body.User, Reason: in.Body.Reason, Note: in.Body.Note, Danger: in.Body.Danger}, in.Pass)
 }
 
 func (a *routes) reportHost(ctx context.Context, in *hostReportCall) (*api.BodyOf[api.Report], error) {

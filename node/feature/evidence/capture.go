@@ -34,30 +34,36 @@ type order struct {
 	WholeRoom bool           `json:"wholeRoom,omitempty"` // the report is about the room or its replay, and User is its host
 	Audio     bool           `json:"audio,omitempty"`
 	Moderator bool           `json:"moderator,omitempty"` // the reporter is the host or a co-host
+	By        rotunda.UserID `json:"by,omitempty"`        // the reporter; release 0.7.0 omits it
+	Danger    bool           `json:"danger,omitempty"`
 }
 
 // keep has two nodes store the evidence of a new report. state is nil if the report has no room. The report stands even if that fails.
-func (s *service) keep(ctx context.Context, state *room.State, r people.Report) {
+func (s *service) keep(ctx context.Context, state *room.State, r people.Report, audible bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*peerTimeout)
 	defer cancel()
-	o := order{User: cmp.Or(r.User, r.Host), Name: r.Name, Seq: r.Seq, WholeRoom: r.User == ""}
+	o := order{User: cmp.Or(r.User, r.Host), Name: r.Name, Seq: r.Seq, WholeRoom: r.User == "", By: r.By, Danger: r.Urgent()}
 	if state != nil {
-		o.Name, o.Audio = cmp.Or(state.NameOf(o.User), o.Name), r.User != "" && !r.Anonymous
+		o.Name, o.Audio = cmp.Or(state.NameOf(o.User), o.Name), audible && r.User != "" && r.User != r.By
 		o.Moderator = r.By == state.Host || state.Role(r.By).Rank() >= rotunda.Cohost.Rank()
 		if p, _ := state.Participant(o.User); p.Avatar != nil && *p.Avatar != "" {
 			o.Avatar = people.Hash(path.Base(*p.Avatar))
 		}
 	}
 	q := query{Room: r.Room, Report: s.host.People.QueuedID(ctx, r), Keep: &o}
-	if s.Allow(s.repeats, fmt.Sprint(q.Report, o.Moderator)) != nil {
+	key, slots := fmt.Sprint(q.Report, o.Moderator, o.Audio), s.captures
+	if o.Danger && o.Audio { // other users' reports must not displace it
+		key, slots = key+string(o.By), s.urgent
+	}
+	if s.Allow(s.repeats, key) != nil {
 		return // an equal report has just captured the same moment
 	}
 	if !o.Moderator { // a flood of reports must not delay a moderator's
-		if !acquire(ctx, s.captures) {
+		if !acquire(ctx, slots) {
 			s.host.Logger.Warn("too many reports at once; one has no evidence", "report", q.Report)
 			return
 		}
-		defer func() { <-s.captures }()
+		defer func() { <-slots }()
 	}
 	stored := 0
 	for nodes := s.holders(state, q.Report); stored < copies && len(nodes) > 0 && ctx.Err() == nil; {
@@ -103,12 +109,13 @@ func (s *service) capture(ctx context.Context, q query) (err error) {
 	o := q.Keep
 	c := capture{record: record{Report: q.Report, Room: q.Room, User: o.User, At: s.host.Mesh.Now()}}
 	if o.Audio {
-		erased, _ := s.host.People.Forgotten(o.User)
-		audio, err := s.host.Rooms.LastWords(q.Room, o.User, erased)
+		audio, err := s.host.Rooms.LastWords(q.Room, o.User)
 		if err != nil {
 			s.host.Logger.Warn("cannot encode the audio of a report", "report", q.Report, "error", err)
 		}
-		c.ogg, c.clip = audio.Ogg, clip{At: c.At, From: audio.From.UTC(), Until: audio.Until.UTC(), Moderator: o.Moderator}
+		c.ogg, c.clip = audio.Ogg, clip{
+			At: c.At, From: audio.From.UTC(), Until: audio.Until.UTC(), Expires: c.At.Add(clipLife), By: o.By, Moderator: o.Moderator, Danger: o.Danger,
+		}
 	}
 	if _, known := s.store.get(q.Report); !known {
 		var snap snapshot

@@ -4,17 +4,19 @@
 // Evidence is stored in the data directories of two core nodes in the room's regions, and never in the control log. For a live
 // room, they are its home and its standby, which buffer the audio. Operators' requests search all core nodes.
 //
-// Invariant: evidence is hidden when its report expires, and deleted when its user deletes their profile.
+// Invariant: only expiry removes the evidence of an open report. If its user deletes their profile, it is deleted once the report is answered.
 package evidence
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"path/filepath"
 	"time"
 
 	"rotunda/control/api"
+	"rotunda/control/people"
 	"rotunda/internal/jobstatus"
 	"rotunda/internal/peercall"
 	"rotunda/internal/wait"
@@ -41,6 +43,7 @@ type service struct {
 
 	repeats   *api.Limiter  // of the captures for one report, into which a crowd's reports are merged
 	captures  chan struct{} // limits the captures that this node waits for
+	urgent    chan struct{} // like captures, for reports of danger
 	snapshots chan struct{} // limits the snapshots that this node takes at once, because each reads a room's log
 }
 
@@ -58,7 +61,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	}
 	s := &service{
 		host: h, store: st, repeats: api.NewLimiter(api.Rate{PerSecond: 0.2, Burst: 2}),
-		captures: make(chan struct{}, 16), snapshots: make(chan struct{}, 4),
+		captures: make(chan struct{}, 16), urgent: make(chan struct{}, 16), snapshots: make(chan struct{}, 4),
 	}
 	routes := func(r *api.Router) {
 		s.register(r)
@@ -76,7 +79,7 @@ func (s *service) health() []feature.Problem {
 	if s.store.used.Load() < audioBytesMax {
 		return nil
 	}
-	text := fmt.Sprintf("The evidence of reports fills %d MiB on %s, so new reports keep no audio there. Answered reports expire sooner.",
+	text := fmt.Sprintf("The evidence of reports fills %d MiB on %s, so only reports of danger may still keep audio there.",
 		s.store.used.Load()>>20, s.host.Config.ID)
 	return []feature.Problem{{Kind: "evidence-full", Text: text}}
 }
@@ -85,9 +88,9 @@ func (s *service) run(ctx context.Context) error {
 	var expired time.Time
 	for wait.Sleep(ctx, sweepEvery) {
 		s.host.Rooms.ExpireLastWords()
-		err := s.applyErasures()
-		if err == nil && time.Since(expired) >= expireEvery && s.host.Control.Available() {
-			if err = s.expire(ctx); err == nil {
+		pending, err := s.noteErasures()
+		if (pending || time.Since(expired) >= expireEvery) && s.host.Control.Available() {
+			if err = errors.Join(err, s.expire(ctx)); err == nil {
 				expired = time.Now()
 			}
 		}
@@ -96,15 +99,25 @@ func (s *service) run(ctx context.Context) error {
 	return nil
 }
 
-// applyErasures deletes the evidence about users who have since deleted their profile.
-func (s *service) applyErasures() error {
-	return s.store.sweep(func(r record) (record, bool) {
-		at, _ := s.host.People.Forgotten(r.User)
-		return r.erased(at), true
-	})
+// withErasure returns r with the time at which its user last deleted their profile.
+func (s *service) withErasure(r record) record {
+	if at, _ := s.host.People.Forgotten(r.User); at.After(r.Erasure) {
+		r.Erasure = at
+	}
+	return r
 }
 
-// expire deletes the evidence of expired reports.
+// noteErasures stores the deletions of profiles in the records, and reports whether any evidence awaits erasure.
+func (s *service) noteErasures() (pending bool, err error) {
+	err = s.store.sweep(func(r record) (record, bool) {
+		r = s.withErasure(r)
+		pending = pending || !r.Erasure.IsZero() && !r.equal(r.erased())
+		return r, true
+	})
+	return pending, err
+}
+
+// expire deletes expired evidence, and applies erasures to that of answered reports.
 func (s *service) expire(ctx context.Context) error {
 	if s.store.used.Load() == 0 {
 		return nil
@@ -114,15 +127,19 @@ func (s *service) expire(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	expires := map[string]time.Time{}
+	byID := map[string]people.Report{}
 	for _, r := range reports {
-		expires[r.ID] = r.Expires()
+		byID[r.ID] = r
 	}
 	horizon := s.host.Expiry.Horizon()
 	return s.store.sweep(func(r record) (record, bool) {
-		if at, ok := expires[r.Report]; ok {
+		r = r.unexpired(horizon.Time)
+		if report, ok := byID[r.Report]; ok {
 			r.Orphaned = time.Time{}
-			return r, !horizon.Passed(at)
+			if !report.Open() {
+				r = r.erased()
+			}
+			return r, !horizon.Passed(report.Expires())
 		}
 		if r.Orphaned.IsZero() { // the report was deleted, or the log was lost and may still be restored
 			r.Orphaned = now

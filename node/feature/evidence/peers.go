@@ -21,6 +21,8 @@ type query struct {
 	Report string         `json:"report"`
 	Keep   *order         `json:"keep,omitempty"`
 	Clip   blobID         `json:"clip,omitempty"`
+
+	Answered bool `json:"answered,omitempty"` // the report is closed, so its user's erasure applies
 }
 
 // response is the response to a query. A node that has nothing, or is of an earlier release, sends none.
@@ -56,8 +58,10 @@ func (s *service) answer(ctx context.Context, q query) (out response, ok bool) {
 	if !ok || r.Room != q.Room {
 		return out, false
 	}
-	erased, _ := s.host.People.Forgotten(r.User)
-	if r = r.erased(erased); q.Clip == "" {
+	if r = s.withErasure(r).unexpired(s.host.Expiry.Now()); q.Answered {
+		r = r.erased()
+	}
+	if q.Clip == "" {
 		return response{Record: r, Snapshot: s.store.read(r.Snapshot), Avatar: s.store.read(r.Avatar)}, true
 	}
 	if slices.ContainsFunc(r.Clips, func(c clip) bool { return c.Blob == q.Clip }) {

@@ -55,6 +55,8 @@ type (
 		ID    string    `json:"id" example:"9f86d081884c7d65" doc:"The clip's id."`
 		From  time.Time `json:"from" example:"2026-11-23T12:06:00Z" doc:"When the audio starts."`
 		Until time.Time `json:"until" example:"2026-11-23T12:07:00Z" doc:"When it ends."`
+
+		Expires time.Time `json:"expires,omitzero" required:"false" example:"2026-12-21T12:07:00Z" doc:"When it expires, unless the report does first."`
 	}
 	evidence struct {
 		User     rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"The reported user, or the host of the reported room."`
@@ -64,7 +66,7 @@ type (
 		Avatar   string         `json:"avatar,omitempty" example:"data:image/png;base64,iVBORw0K" doc:"The user's picture at that time, as a data URL."`
 		Clips    []evidenceClip `json:"clips" nullable:"false" doc:"The speaker's audio, oldest first. Merged reports can add clips."`
 		Limited  bool           `json:"limited,omitempty" doc:"Whether a limit on clips or on storage kept audio out."`
-		Erased   bool           `json:"erased,omitempty" doc:"Whether the user has since deleted their profile, which deletes the evidence."`
+		Erased   bool           `json:"erased,omitempty" doc:"Whether evidence was deleted after the answer, because the user deleted their profile."`
 	}
 )
 
@@ -93,7 +95,7 @@ func (s *service) find(ctx context.Context, q query) (r people.Report, found []r
 	i := slices.IndexFunc(reports, func(r people.Report) bool { return r.ID == q.Report && !r.Expires().Before(s.host.Expiry.Now()) })
 	switch {
 	case i >= 0:
-		r, q.Room = reports[i], reports[i].Room
+		r, q.Room, q.Answered = reports[i], reports[i].Room, !reports[i].Open()
 	case err != nil:
 		return r, nil, err
 	default:
@@ -143,9 +145,10 @@ func combine(found []response) evidence {
 		}
 	}
 	slices.SortStableFunc(clips, func(a, b clip) int { return a.From.Compare(b.From) }) // of two copies, the longer one comes first
+	var listed []clip
 	for _, c := range clips {
-		if !slices.ContainsFunc(out.Clips, func(o evidenceClip) bool { return o.Until.Sub(c.Until).Abs() < sameClip/2 }) {
-			out.Clips = append(out.Clips, evidenceClip{ID: string(c.Blob), From: c.From, Until: c.Until})
+		if !slices.ContainsFunc(listed, func(o clip) bool { return o.Blob == c.Blob || o.At.Sub(c.At).Abs() < sameClip/2 }) {
+			listed, out.Clips = append(listed, c), append(out.Clips, evidenceClip{ID: string(c.Blob), From: c.From, Until: c.Until, Expires: c.Expires.UTC()})
 		}
 	}
 	return out

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// bytesMax limits a node's evidence. Audio stops earlier, which leaves room for the snapshots of later reports.
-	bytesMax, audioBytesMax = 1 << 30, 768 << 20
+	// bytesMax limits a node's evidence. Audio stops earlier, which leaves room for reports of danger and then for snapshots.
+	bytesMax, dangerBytesMax, audioBytesMax = 1 << 30, 960 << 20, 768 << 20
 	// blockBytes is added to the size of each file.
 	blockBytes = 4096
 
@@ -159,6 +159,9 @@ func (s *store) add(c capture) (err error) {
 			return err
 		}
 	}
+	if known && r.equal(s.records[c.Report]) {
+		return nil
+	}
 	return s.putRecord(r)
 }
 
@@ -169,11 +172,15 @@ func (s *store) addClip(r *record, c capture) error {
 	switch {
 	case chosen.Blob == "" || slices.ContainsFunc(r.Clips, func(o clip) bool { return o.Blob == chosen.Blob }):
 		return nil
-	case len(r.Clips) >= reportClipsMax && !c.clip.Moderator:
+	case len(r.Clips) >= reportClipsMax && !c.clip.Moderator && !c.clip.Danger:
 		r.Limited = true
 		return nil
 	case chosen.Blob == c.clip.Blob:
-		if _, err := s.putBlob(c.ogg, audioBytesMax); errors.Is(err, errFull) {
+		limit := int64(audioBytesMax)
+		if c.clip.Danger {
+			limit = dangerBytesMax
+		}
+		if _, err := s.putBlob(c.ogg, limit); errors.Is(err, errFull) {
 			r.Limited = true
 			return nil
 		} else if err != nil {
@@ -201,7 +208,7 @@ func (s *store) read(id blobID) []byte {
 }
 
 // sweep replaces each record with the result of update, or deletes it. It then deletes the files that no record needs.
-// update may only remove blobs, and set Erased and Orphaned.
+// update may only remove blobs, and set Erased, Erasure and Orphaned.
 func (s *store) sweep(update func(record) (next record, keep bool)) (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -216,7 +223,7 @@ func (s *store) sweep(update func(record) (next record, keep bool)) (err error) 
 			released[recordName(id)] = true
 			continue
 		}
-		if next.Erased != r.Erased || len(next.Clips) != len(r.Clips) || !next.Orphaned.Equal(r.Orphaned) {
+		if !next.equal(r) {
 			err = errors.Join(err, s.putRecord(next)) // after an error, the blobs are deleted all the same
 		}
 		needed[recordName(id)] = true

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -89,5 +90,43 @@ func TestReportsCannotFillTheDisk(t *testing.T) {
 		if err := s.add(reportAt("B", "eve", 0)); !errors.Is(err, errFull) {
 			t.Errorf("without space, got %v, want errFull", err)
 		}
+	}
+}
+
+func TestOthersCannotUseUpAReportOfDanger(t *testing.T) {
+	s := newStore(t, t.TempDir(), true)
+	report := func(by, minute int) int {
+		c := reportAt("merged", "eve", time.Duration(minute)*time.Minute)
+		c.clip.By, c.clip.Danger = rotunda.UserID(fmt.Sprint(by)), true
+		return len(add(t, s, c).Clips)
+	}
+	for i := range roomClipsMax {
+		report(i, i)
+	}
+	s.used.Store(audioBytesMax)
+	if first, second := report(99, 20), report(99, 200); first != roomClipsMax+1 || second != first {
+		t.Errorf("got %d and then %d clips, want %d both times", first, second, roomClipsMax+1)
+	}
+}
+
+func TestWordsJustAfterAClipAreKept(t *testing.T) {
+	s := newStore(t, t.TempDir(), true)
+	add(t, s, reportAt("A", "eve", 0))
+	c := reportAt("B", "eve", 2*time.Second)
+	c.clip.At = start.Add(time.Minute)
+	if r := add(t, s, c); !r.Clips[0].Until.Equal(c.clip.Until) {
+		t.Errorf("the clip ends at %v, want %v", r.Clips[0].Until, c.clip.Until)
+	}
+}
+
+func TestAClipOfRelease070KeepsItsDate(t *testing.T) {
+	const stored = `{"report":"A","room":"tides","user":"eve","at":"2026-11-23T12:00:00Z","snapshot":"aa",
+		"clips":[{"blob":"bb","at":"2026-11-23T12:00:00Z","from":"2026-11-23T11:59:00Z","until":"2026-11-23T12:00:00Z"}]}`
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, recordName("A")), []byte(stored), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if r, _ := newStore(t, dir, true).get("A"); len(r.erased().unexpired(start.AddDate(0, 0, 179)).blobs()) != 2 {
+		t.Errorf("the record %+v has lost evidence", r)
 	}
 }

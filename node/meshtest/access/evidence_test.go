@@ -26,8 +26,11 @@ type evidence struct {
 		Name, Bio string
 		Events    []struct{ Type, ByName, Reason string }
 	}
-	Avatar          string
-	Clips           []struct{ ID string }
+	Avatar string
+	Clips  []struct {
+		ID    string
+		Until time.Time
+	}
 	Limited, Erased bool
 }
 
@@ -38,7 +41,7 @@ type badEvening struct {
 }
 
 func startBadEvening(t *testing.T, audio bool) badEvening {
-	configure := func(c *config.Config) { c.Reports.Audio = audio }
+	configure := func(c *config.Config) { c.Reports.Audio, c.Recording.Allowed = audio, true }
 	m := meshtest.StartWith(t, meshtest.Options{Configure: configure}, "eu-west", "eu-west", "us-east")
 	s := badEvening{&show{T: t, m: m, began: time.Now(), ada: m.Nth(0).Guest("Ada")}, m.Nth(1).Guest("Eve"), m.NamedOperator(1)}
 	meshtest.AwaitRegionKeys(m, s.ada, "eu-west")
@@ -95,6 +98,69 @@ func TestPrivacyStoriesOfEvidence(t *testing.T) {
 	t.Parallel()
 	meshtest.Scenario(t, "off", testEvidenceWithoutAudio)
 	meshtest.Scenario(t, "on", testEvidenceWithAudio)
+	meshtest.Scenario(t, "fair", testWhoCausesAClip)
+}
+
+func testWhoCausesAClip(t *testing.T) {
+	s := startBadEvening(t, true)
+	s.do(s.ada, "POST /start", "")
+	s.do(s.ada, "POST /recording", "")
+	s.do(s.eve, "DELETE /participants/"+s.eve.ID()+"/mute", "")
+	bob, cyd, dan := s.m.Nth(0).Guest("Bob"), s.m.Nth(0).Guest("Cyd"), s.m.Nth(0).Guest("Dan")
+	feed := cyd.FollowEvents(string(s.id))
+	var last time.Time
+	report := func(story string, by *meshtest.User, user string, wantNew bool) string {
+		t.Helper()
+		var r struct{ ID string }
+		by.Do("POST", "/rooms/"+string(s.id)+"/reports?pass="+by.Pass, map[string]any{"user": user, "reason": story, "danger": true}, &r, 201)
+		clips := s.evidence(r.ID).Clips
+		if isNew := len(clips) > 0 && clips[0].Until.Sub(last) > time.Second; isNew != wantNew {
+			t.Fatalf("%s: got the clips %v, want new audio: %v", story, clips, wantNew)
+		} else if isNew {
+			last = clips[0].Until
+			time.Sleep(6 * time.Second) // Eve says more
+		}
+		return r.ID
+	}
+	time.Sleep(2 * time.Second)
+	eve := s.eve.ID()
+	for i := range 4 {
+		report(fmt.Sprint("the speaker herself ", i), s.eve, eve, false)
+	}
+	report("the room, without a speaker", bob, "", false)
+	first := report("a speaker who is not recorded", bob, eve, true)
+	report("the same listener again", bob, eve, false)
+	s.do(s.ada, "DELETE /participants/"+dan.ID(), `{"ban":true}`)
+	report("a banned user", dan, eve, false)
+	s.do(s.ada, "PUT /lock", "")
+	report("outside the locked room", s.m.Nth(0).Guest("Fay"), eve, false)
+	var stay struct{ Pass string }
+	feed.Until("Cyd's pass", func(event, data string) bool { return event == "stay" && json.Unmarshal([]byte(data), &stay) == nil })
+	cyd = cyd.AtNth(1)
+	cyd.Pass = stay.Pass
+	report("inside the locked room, at another node", cyd, eve, true)
+	report("the host", s.ada, eve, true)
+	s.do(s.eve, "PUT /recording/agreement", "")
+	s.do(s.eve, "DELETE /recording/agreement", "")
+	s.eve.Expect(204, "DELETE", "/v1/profile", "")
+	report("the host again, after the speaker's erasure", s.ada, eve, true)
+	s.ada.EndRoom(s.id)
+	report("outside the ended room", s.m.Nth(0).Guest("Gus"), eve, false)
+	s.ada.Expect(204, "DELETE", api.RoomPath(s.id, ""), "")
+	report("a deleted room", s.ada, eve, false)
+
+	// The clip has outlasted the withdrawal and both erasures. It expires before its report.
+	clip := evidencePath(first) + "/" + s.evidence(first).Clips[0].ID
+	s.olga.Expect(200, "GET", clip, "")
+	for _, n := range s.m.Nodes() {
+		n.LeapClock(29 * 24 * time.Hour)
+	}
+	s.olga.Expect(404, "GET", clip, "")
+	n := s.m.Nth(1)
+	s.m.Stop(n)
+	noError(t, os.Remove(filepath.Join(n.Data, "clock.json"))) // the leap is more than a day old
+	n = s.m.SkipGrace(s.m.Restart(n))
+	s.m.AwaitEvery(time.Second, "only the audio is deleted", func() bool { return !holds(t, n, "STAMP") && holds(t, n, "First bio") })
 }
 
 func testEvidenceWithoutAudio(t *testing.T) {
@@ -131,7 +197,8 @@ func testEvidenceWithAudio(t *testing.T) {
 	mute := " /participants/" + s.eve.ID() + "/mute"
 	s.do(s.eve, "DELETE"+mute, "")
 	time.Sleep(2 * time.Second)
-	if e := s.evidence(s.report(s.ada, "Backstage")); len(e.Clips) > 0 {
+	backstage := s.report(s.ada, "Backstage")
+	if e := s.evidence(backstage); len(e.Clips) > 0 {
 		t.Errorf("a report from backstage has the audio %v", e.Clips)
 	}
 	var at []int64 // the start, the mute, the unmute and the removal
@@ -171,6 +238,14 @@ func testEvidenceWithAudio(t *testing.T) {
 	s.eve.Expect(204, "DELETE", "/v1/profile", "")
 	returned := s.m.Restart(s.m.Nth(0)) // it has missed the erasure
 	s.m.AwaitMembership()
+	s.m.AwaitEvery(time.Second, "the erasure is noted", func() bool { return holds(t, s.m.Nth(1), `"erasure"`) })
+	s.olga.Expect(200, "GET", clip, "")
+	if e := s.evidence(report); e.Erased || e.Snapshot == nil || e.Avatar == "" {
+		t.Errorf("while the report is open, the evidence is %+v", e)
+	}
+	for _, id := range []string{backstage, report} {
+		s.olga.Expect(200, "POST", "/v1/operator/reports/"+id+"/ack", `{}`)
+	}
 	s.olga.Expect(404, "GET", clip, "")
 	if e := s.evidence(report); !e.Erased || e.Snapshot != nil || e.Avatar != "" || len(e.Clips) > 0 {
 		t.Errorf("after the erasure, the evidence is %+v", e)
