@@ -33,7 +33,7 @@ func TestBadEvening(t *testing.T) {
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	ada.open(link + host.Token)
 	ada.press("Go on stage")
-	ada.sees("If someone reports you, the last minute of what you said is kept")
+	ada.sees("can keep your last minute of speech for this service’s administrators, for up to 30 days")
 	ada.speaksUp()
 	stage(bob, host, room)
 	sendNoise(t, bob, room, roomNoise)
@@ -119,6 +119,16 @@ func TestBadEvening(t *testing.T) {
 	his.open(node + "/r/" + room + "#token=" + e2e.NewCaller(t, node, "Mal").Token)
 	his.press("Start listening")
 	his.sees("The host has paused entry for new guests.")
+
+	// A report of the room offers to name a speaker.
+	his.menu("Report this room")
+	his.sees("No audio is kept unless you name a speaker.")
+	his.run(fmt.Sprintf(`(e => (e.value = %q, e.dispatchEvent(new Event("change"))))(document.querySelector("dialog select"))`, bob.User))
+	his.sees("The report can include their last minute of speech.")
+	his.tick("Someone is in danger")
+	his.picture("evening-report")
+	his.press("Send report")
+	olga.sees("Ban Bob")
 }
 
 // judges opens the only report in the console, checks its evidence of a blast, and bans the reported user.

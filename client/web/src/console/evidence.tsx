@@ -43,7 +43,7 @@ function Details({ report, evidence }: { report: Report; evidence: Evidence }): 
   return (
     <section class="evidence" aria-label="Evidence">
       <h3>Evidence from {absolute(evidence.at)}</h3>
-      {evidence.erased && <p>The user has deleted their profile, and with it the evidence from before.</p>}
+      {evidence.erased && <p>The user has deleted their profile, so the earlier evidence was deleted after the answer.</p>}
       {snapshot && (
         <Facts
           items={{
@@ -67,7 +67,7 @@ function Details({ report, evidence }: { report: Report; evidence: Evidence }): 
       ))}
       {clips.length > 0 && <p class="soft">The audio is as loud as it was sent. Each play is recorded in the audit log.</p>}
       {evidence.limited && <p class="soft">A limit on clips or on storage kept some audio out.</p>}
-      {clips.length === 0 && !evidence.limited && !evidence.erased && <p class="soft">No audio was kept.</p>}
+      {clips.length === 0 && !evidence.limited && !evidence.erased && <p class="soft">No audio was kept, or it has expired.</p>}
     </section>
   );
 }
@@ -135,6 +135,7 @@ function Clip({ report, clip }: { report: Report; clip: Evidence["clips"][number
           Play {timeOfDay(clip.from)} to {timeOfDay(clip.until)}
         </button>
       )}
+      {clip.expires && <span class="soft">Expires {absolute(clip.expires)}</span>}
       <span role="status">{status}</span>
     </div>
   );

@@ -18,11 +18,14 @@ const sampleMs = 50;
 const quietMs = 10_000;
 /** Android can silence the microphone of a hidden page without an event. This much digital silence reveals it. */
 const cutOffMs = 3_000;
+const recentMax = 20;
 
 /** Activity tracks who is speaking. It also updates the microphone level and sets the volume of each track. */
 export class Activity {
   /** loudness holds each active speaker's loudness, from 0 to 1. It has its own store because it changes 20 times a second. */
   readonly loudness = new Store<{ bySsrc: ReadonlyMap<number, number> }>({ bySsrc: new Map() });
+  /** recent holds the last speakers that the user has heard, the latest first. They may have left the stage. */
+  recent: ReadonlyArray<{ user: string; name: string }> = [];
   readonly #session: SessionContext;
   readonly #player: Player;
   readonly #publisher: Publisher;
@@ -99,7 +102,11 @@ export class Activity {
     if (this.#session.shown.value.behind) bySsrc.clear(); // the live speakers are not the ones that the user hears
     if (bySsrc.size > 0 || speaking.length > 0) this.loudness.set({ bySsrc });
     const next = [...bySsrc.keys()].sort((a, b) => a - b);
-    if (!sameSet(next, speaking)) this.#session.shown.set({ speaking: next });
+    if (sameSet(next, speaking)) return;
+    for (const [user, { name, ssrc }] of Object.entries(view?.participants ?? {})) {
+      if (active.has(ssrc)) this.recent = [{ user, name }, ...this.recent.filter((each) => each.user !== user)].slice(0, recentMax);
+    }
+    this.#session.shown.set({ speaking: next });
   }
 
   /**

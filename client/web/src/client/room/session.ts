@@ -147,6 +147,10 @@ export class Session implements SessionContext {
     return view?.state === "scheduled" && !(view.backstage && onStage(this.role));
   }
 
+  get recentSpeakers(): Activity["recent"] {
+    return this.#activity.recent;
+  }
+
   /** pass admits the user to a locked room at any node. It is "" unless the user was in the room when it was locked. */
   get pass(): string {
     return this.#pass;

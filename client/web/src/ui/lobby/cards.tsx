@@ -143,9 +143,9 @@ export function Cards({ rooms }: { rooms: readonly Summary[] }): JSX.Element {
   );
 }
 
-/** Lookalike marks a room whose host's name resembles that of another host. */
+/** Lookalike notes that two hosts have similar names. It is neutral, because either or both may be genuine. */
 function Lookalike({ room }: { room: Summary }): JSX.Element | null {
-  return room.lookalike ? <span class="caution">{text.moderation.lookalike}</span> : null;
+  return room.lookalike ? <span class="soft fine">{text.moderation.namesake}</span> : null;
 }
 
 function Tags({ tags }: { tags: string[] | undefined }): JSX.Element | null {

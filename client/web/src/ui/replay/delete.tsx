@@ -60,6 +60,7 @@ export function DeleteSheet({ session, room, choices, deleted, close }: Props): 
           </div>
         ))}
       </div>
+      <p class="soft fine">{text.report.remains}</p>
     </Dialog>
   );
 }

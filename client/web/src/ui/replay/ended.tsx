@@ -81,6 +81,7 @@ function Erase({ session }: { session: Session }): JSX.Element {
     <section class="danger-zone" aria-labelledby="erasing">
       <h2 id="erasing">{text.gone.eraseTitle}</h2>
       <p class="soft">{text.gone.eraseLead}</p>
+      <p class="soft">{text.report.remains}</p>
       <div class="actions">
         <button type="button" class="plain" onClick={() => setAsking(false)}>
           {text.gone.eraseKeep}

@@ -39,6 +39,7 @@ export function RecordingSheet({ session, view, close }: Props & { close: () => 
     <Dialog title={recordingTitle(view)} close={close}>
       {view.recording?.on && <p>{agreed ? says.agreed : speaks ? says.refused : says.lead}</p>}
       <p class="soft">{terms(view, session.me, door)}</p>
+      {speaks && door?.reportAudio && <p class="soft">{text.report.evidence}</p>}
       {view.recording?.on && moderates(session.role) && missing.length > 0 && <p>{says.missing({ names: list(missing) })}</p>}
       {(agreed || speaks) && (
         <div class="actions start">

@@ -1,11 +1,12 @@
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
+import { Problem } from "../../client/core/problem.ts";
 import { updateSentReports } from "../../client/room/reports.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import { useDraft } from "../shared/draft.ts";
-import { useApp, useBusy } from "../shared/hooks.ts";
+import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Flag } from "../shared/icons.tsx";
 
 /** What is sent as the reason: the same word in every language, for the operator who sorts them. */
@@ -13,11 +14,52 @@ const reasons = { harassment: "Harassment", hate: "Hate", spam: "Spam or fraud",
 
 type Reason = keyof typeof reasons;
 
-/** ReportSheet tells the operator of the mesh about a person, or about the room where there is none. */
+/** speakersOf lists the other users who have spoken or are on stage, as pairs of ID and name. The latest speaker comes first. */
+function speakersOf(session: Session): Array<[string, string]> {
+  const names = new Map(session.recentSpeakers.map(({ user, name }) => [user, name]));
+  for (const [user, { name }] of Object.entries(session.shown.value.view?.participants ?? {})) names.set(user, name);
+  return [...names].filter(([user]) => user !== session.me);
+}
+
+/** sendReport includes the pass of a locked room, without which another node keeps no audio. */
+async function sendReport(session: Session, body: object): ReturnType<FormProps["report"]> {
+  try {
+    if (session.pass) return await session.api.send("POST", `/reports?pass=${session.pass}`, body);
+  } catch (error) {
+    if (!(error instanceof Problem) || ![400, 422].includes(error.status)) throw error; // release 0.7.0 refuses the parameter
+  }
+  return session.api.send("POST", "/reports", body);
+}
+
+/** ReportSheet reports a user to the operator. Without one, it reports the room, and offers to name a speaker. */
 export function ReportSheet({ session, person, close }: { session: Session; person: { user: string; name: string } | null; close: () => void }): JSX.Element {
+  const keepsAudio = useStore(useApp().state, ({ door }) => door?.reportAudio === true);
+  const [speakers] = useState(() => (person ? [] : speakersOf(session)));
+  const [user, setUser] = useState(person?.user);
   const title = person ? text.report.title({ name: person.name }) : text.report.room;
   const subject = `${session.shown.value.view?.id} ${person?.user}`;
-  return <ReportForm title={title} subject={subject} report={(body) => session.api.send("POST", "/reports", { ...body, user: person?.user })} close={close} />;
+  return (
+    <ReportForm title={title} subject={subject} report={(body) => sendReport(session, { ...body, user })} close={close}>
+      {speakers.length > 0 && (
+        <label class="field">
+          <span>{text.report.speaker}</span>
+          <select value={user ?? ""} onChange={(event) => setUser(event.currentTarget.value || undefined)}>
+            <option value="">{text.report.nobody}</option>
+            {speakers.map(([id, name]) => (
+              <option key={id} value={id} translate={false}>
+                {name || id}
+              </option>
+            ))}
+          </select>
+        </label>
+      )}
+      {keepsAudio && (
+        <p class="soft fine" role="status">
+          {user ? text.report.withAudio : text.report.withoutAudio}
+        </p>
+      )}
+    </ReportForm>
+  );
 }
 
 /** ReportButton opens the form for a replay or a host's page. It needs no identity. */
@@ -45,12 +87,13 @@ interface FormProps {
   title: string;
   subject: string; // identifies what is reported
   lead?: string;
+  children?: ComponentChildren; // further fields
   report: (body: ReportBody) => Promise<{ id: string; room: string }>;
   close: () => void;
 }
 
 /** ReportForm asks for a reason and a note, and passes them to report. */
-export function ReportForm({ title, subject, lead = text.report.lead, report, close }: FormProps): JSX.Element {
+export function ReportForm({ title, subject, lead = text.report.lead, children, report, close }: FormProps): JSX.Element {
   const app = useApp();
   const [{ reason, note }, change, discard] = useDraft(`report ${subject}`, () => ({ reason: null as Reason | null, note: "" }));
   const [busy, run] = useBusy();
@@ -82,6 +125,7 @@ export function ReportForm({ title, subject, lead = text.report.lead, report, cl
             </label>
           ))}
         </fieldset>
+        {children}
         <label class="field">
           <span>{text.report.note}</span>
           <textarea rows={3} maxLength={1500} value={note} onInput={(event) => change({ note: event.currentTarget.value })} />

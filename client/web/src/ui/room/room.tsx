@@ -77,7 +77,7 @@ export function Room({ room }: { room: string }): JSX.Element {
 
   if (gone === "unknown" && isPrivate(room)) return <NoAccess />;
   if (gone === "unknown") return <Farewell title={text.gone.unknown} lead={`${text.gone.unknownLead} ${text.refused.link({ room })}`} />;
-  if (gone === "erased") return <Farewell title={text.gone.erased} lead={text.gone.erasedLead} />;
+  if (gone === "erased") return <Farewell title={text.gone.erased} lead={`${text.gone.erasedLead} ${text.report.remains}`} />;
   // A banned user may be unable to read the room, and so to learn whether they are in its recording.
   const voice = identity && (view ? view.recording?.agreed.includes(identity.user) : door?.record) && <Voice session={session} room={room} />;
   if (gone === "banned" && meshBan) return <MeshBan ban={meshBan} voice={voice} />;

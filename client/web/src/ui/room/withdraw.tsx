@@ -47,6 +47,7 @@ export function Withdraw({ session, room, removed }: { session: Session; room: s
       {asking && (
         <Dialog title={says.removeTitle} close={() => setAsking(false)}>
           <p>{says.removeLead}</p>
+          <p class="soft">{text.report.remains}</p>
           <div class="actions">
             <button type="button" class="plain" onClick={() => setAsking(false)}>
               {text.gone.eraseKeep}
@@ -93,7 +94,7 @@ export function WithdrawalPage({ room, token }: { room: string; token: string })
   };
   if (result) return <Farewell title={says.takeOut} lead={says[result]} />;
   return (
-    <Farewell title={says.removeTitle} lead={says.removeLead}>
+    <Farewell title={says.removeTitle} lead={`${says.removeLead} ${text.report.remains}`}>
       <button type="button" class="danger" disabled={busy} onClick={() => void run(remove)}>
         {says.takeOut}
       </button>
