@@ -1,1 +1,0 @@
-import"./chunk-HBKMJS6O.js";

@@ -1,0 +1,1 @@
+import"./chunk-CDUUE3VP.js";

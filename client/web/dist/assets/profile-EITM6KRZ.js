@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-IOS727TM.js";import"./chunk-YLBDZKIP.js";import"./chunk-LFE2VMLY.js";import"./chunk-DAROXF7M.js";import"./chunk-K3OJ3HVK.js";import"./chunk-NXNO6IO3.js";import"./chunk-U4IAXMWX.js";import"./chunk-3U3IMPVV.js";import"./chunk-H4HIF7UY.js";import"./chunk-HBKMJS6O.js";export{a as ProfileSheet};

@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d}from"./chunk-NXNO6IO3.js";import"./chunk-U4IAXMWX.js";import"./chunk-H4HIF7UY.js";import"./chunk-HBKMJS6O.js";export{b as RecoveryOffer,c as RecoverySheet,d as ReplacedLink,a as markUnsaved};
