@@ -9,8 +9,10 @@ type Capability int
 const (
 	// CapabilityMin is the capability of ReleaseMin. Gossip refuses a peer that has less.
 	CapabilityMin Capability = 15
+	// CapabilityCutOut expires the audio of a speaker who is cut out of a kept replay.
+	CapabilityCutOut Capability = 16
 	// CapabilityCurrent is the capability of this version.
-	CapabilityCurrent = CapabilityMin
+	CapabilityCurrent = CapabilityCutOut
 )
 
 // ReleaseMin is the oldest release from which a rolling upgrade is supported.

@@ -24,7 +24,20 @@ const profileRefresh = 7 * 24 * time.Hour
 type keepConfig struct {
 	limit  int64 // bytes for each owner
 	size   func(context.Context, rotunda.RoomID) (int64, error)
-	cutOut func(context.Context, rotunda.RoomID, []rotunda.SSRC) ([]rotunda.SSRC, error) // see store.Store.CutOut
+	cutOut cutOutFunc
+}
+
+// cutOutFunc is described at store.Store.CutOut.
+type cutOutFunc func(context.Context, rotunda.RoomID, []rotunda.SSRC) ([]rotunda.SSRC, error)
+
+// afterUpgrade counts no speaker as cut out while an older core node would keep their audio after their consent has ended.
+func afterUpgrade(cores func() []rotunda.Member, cutOut cutOutFunc) cutOutFunc {
+	return func(ctx context.Context, id rotunda.RoomID, speakers []rotunda.SSRC) ([]rotunda.SSRC, error) {
+		if slices.ContainsFunc(cores(), func(m rotunda.Member) bool { return m.Capability < rotunda.CapabilityCutOut }) {
+			return nil, nil
+		}
+		return cutOut(ctx, id, speakers)
+	}
 }
 
 type keepingBody struct {
