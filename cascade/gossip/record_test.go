@@ -101,6 +101,7 @@ func TestOldRecordStatesCapability(t *testing.T) {
 func TestLongestRecordFits(t *testing.T) {
 	ca := certtest.NewCA()
 	m := longest()
+	m.Settling = true
 	if err := checkRecord(m); err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +109,7 @@ func TestLongestRecordFits(t *testing.T) {
 		"Ed25519": ca.Node("eu", "x").PrivateKey, "P-256": ca.NodeP256("eu", "x").PrivateKey,
 	} {
 		key := cert.(crypto.Signer)
-		b, err := record{member: m, signed: 1 << 50, settling: true}.seal(key)
+		b, err := record{member: m, signed: 1 << 50}.seal(key)
 		if err != nil {
 			t.Fatal(err)
 		}
