@@ -26,6 +26,7 @@ type disk struct {
 	expected   perRoom[bool] // rooms that existed at startup or have had a state file since
 	used       atomic.Int64  // bytes of segments and keys
 	cached     atomic.Int64  // bytes of files that can be rebuilt
+	damages    atomic.Int64  // calls of noteDamage
 	low        atomic.Bool   // only the reserve for the control log is free
 	overflowed perRoom[bool] // state.Overflow, which a full disk may be unable to store
 	unsaved    perRoom[unsavedLosses]

@@ -250,6 +250,23 @@ func TestDamagedCopyIsReplaced(t *testing.T) {
 	})
 }
 
+func TestCopyIsNotConfirmedAfterDamageDuringIt(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	c.speak(1, "a", "b")
+	c.log.ended = true
+	r := c.stores["a"].replicator
+	room, err := r.catalog.room(t.Context(), testRoom)
+	must(t, err)
+	v, err := r.surveyor.survey(t.Context(), testRoom, room, slowLimits)
+	must(t, err)
+	before := r.disk.damages.Load()
+	must(t, os.Remove(r.disk.path(testRoom, speech(v.own.Segments)[0])))
+	r.disk.scrub(time.Now(), testRoom)
+	if err := r.confirm(t.Context(), testRoom, room, v, "b", before); !errors.Is(err, errCopyOutdated) {
+		t.Errorf("confirm returns %v, want %v", err, errCopyOutdated)
+	}
+}
+
 func TestDamageToTheOnlyCopyIsNamed(t *testing.T) {
 	eachDamage(t, []rotunda.NodeID{"a"}, func(c *cluster, _ string, turns [][]int) {
 		a := c.start("a")

@@ -117,6 +117,16 @@ func reversals(runs []run, lead time.Duration) (all []Period) {
 	return all
 }
 
+// damagedRuns returns a run for each damaged segment of v, with numbers that no packet has.
+func damagedRuns(v voice, losses []loss) (runs []run) {
+	for i, l := range losses {
+		if seq := rotunda.Seq(1<<30 + 2*i); l.Epoch != 0 && v == (voice{l.SSRC, l.Language}) {
+			runs = append(runs, run{probedPacket{l.From, l.Epoch, seq}, probedPacket{l.Until - frameMicros, l.Epoch, seq}})
+		}
+	}
+	return runs
+}
+
 // gapOf returns the part of h in which audio is missing because of l. The result is empty if there is none.
 func (l loss) gapOf(h hole, ended time.Time) Period {
 	g := Period{max(h.From, l.From), min(h.Until, l.Until)}
@@ -289,7 +299,7 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 	}
 	for v, runs := range f.runs {
 		if v.language == "" {
-			all = append(all, reversals(runs, f.room.RecordAfter)...)
+			all = append(all, reversals(slices.Concat(runs, damagedRuns(v, losses)), f.room.RecordAfter)...)
 		}
 	}
 	for _, r := range f.room.Recoveries {

@@ -34,11 +34,12 @@ type loss struct {
 	Language string       `json:"language,omitempty"` // of an interpreter
 	Kind     lossKind     `json:"kind"`
 	Period
+	Epoch rotunda.Epoch `json:"epoch,omitempty"` // of a damaged segment; later sessions cannot replace its audio
 }
 
 // loss returns a loss of the segment's speaker.
 func (p segmentInfo) loss(kind lossKind, from, until int64) loss {
-	return loss{p.SSRC, p.Label.Language(), kind, Period{from, until}}
+	return loss{SSRC: p.SSRC, Language: p.Label.Language(), Kind: kind, Period: Period{from, until}}
 }
 
 // interruptedAfter returns the loss of a segment that breaks off after the given packets.
@@ -61,7 +62,9 @@ func joinLosses(lists ...[]loss) []loss {
 		var joined []loss
 		for _, l := range all {
 			if n := len(joined) - 1; n >= 0 && source(joined[n], l) == 0 && l.From-distance < joined[n].Until-frameMicros/2 {
-				joined[n].Until = max(joined[n].Until, l.Until)
+				if joined[n].Until = max(joined[n].Until, l.Until); joined[n].Epoch != l.Epoch {
+					joined[n].Epoch = 0
+				}
 			} else {
 				joined = append(joined, l)
 			}
@@ -86,6 +89,7 @@ func (d *disk) noteLoss(id rotunda.RoomID, l loss) {
 // noteDamage is like noteLoss for audio that was stored. This node then no longer counts as a copy of any other. The caller holds
 // d.changing.
 func (d *disk) noteDamage(id rotunda.RoomID, l loss) {
+	d.damages.Add(1)
 	d.noteLoss(id, l)
 	d.unsaved.update(id, func(u *unsavedLosses) { u.damaged = true })
 }
@@ -152,7 +156,7 @@ func (rs *recorderSet) interrupt(since, now time.Time) {
 		for ssrc, a := range t.newest {
 			if since.Sub(a.at) < gapMin {
 				next := a.origin + frameMicros
-				t.disk.noteLoss(t.id, loss{ssrc, a.language, interrupted, Period{
+				t.disk.noteLoss(t.id, loss{SSRC: ssrc, Language: a.language, Kind: interrupted, Period: Period{
 					next - max(0, a.at.Sub(since)).Microseconds(), next + frameMicros + max(0, now.Sub(a.at)).Microseconds(),
 				}})
 			}

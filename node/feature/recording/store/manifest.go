@@ -242,7 +242,9 @@ func (d *disk) examine(id rotunda.RoomID, g segmentFile) (checksum, error) {
 	}
 	if g.entry.closed() {
 		d.cfg.Logger.Warn("a recorded segment is damaged or missing", "file", path)
-		d.noteDamage(id, g.loss(lost, g.Begun, sum.last+frameMicros))
+		l := g.loss(lost, g.Begun, sum.last+frameMicros)
+		l.Epoch = g.Epoch
+		d.noteDamage(id, l)
 	} else if g.entry.open || !intact {
 		d.cfg.Logger.Warn("a recorded segment was not finished", "file", path)
 		d.noteDamage(id, g.interruptedAfter(packets))

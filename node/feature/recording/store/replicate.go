@@ -26,7 +26,10 @@ const (
 	blockSize = 16 << 10
 )
 
-var errNoSource = errors.New("no holder is reachable")
+var (
+	errNoSource     = errors.New("no holder is reachable")
+	errCopyOutdated = errors.New("a local segment was found damaged during the copy")
+)
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
@@ -215,7 +218,11 @@ func (r *replicator) serveCopies(ctx context.Context) {
 
 // copy fetches the audio that other holders have and this node lacks, and records this node as a holder.
 func (r *replicator) copy(ctx context.Context, id rotunda.RoomID) {
-	if err := r.copyRoom(ctx, id); err != nil && ctx.Err() == nil {
+	err := r.copyRoom(ctx, id)
+	if errors.Is(err, errCopyOutdated) {
+		err = r.copyRoom(ctx, id)
+	}
+	if err != nil && ctx.Err() == nil {
 		r.cfg.Logger.Warn("cannot copy a recording", "room", id, "error", err)
 	}
 	r.comparer.recheck(id)
@@ -229,6 +236,7 @@ func (r *replicator) copyRoom(ctx context.Context, id rotunda.RoomID) error {
 		return err
 	}
 	v, err := r.surveyor.survey(ctx, id, room.withoutBucket(), slowLimits)
+	damages := r.disk.damages.Load()
 	if err != nil {
 		return err
 	}
@@ -242,7 +250,7 @@ func (r *replicator) copyRoom(ctx context.Context, id rotunda.RoomID) error {
 		if err := r.copyFrom(ctx, id, v, node, speech(v.valid(v.peers[node]))); err != nil {
 			return fmt.Errorf("from %s: %w", node, err)
 		}
-		if err := r.confirm(ctx, id, room.withoutBucket(), v, node); err != nil {
+		if err := r.confirm(ctx, id, room.withoutBucket(), v, node, damages); err != nil {
 			return err
 		}
 	}
@@ -265,13 +273,19 @@ func (r *replicator) copyRoom(ctx context.Context, id rotunda.RoomID) error {
 }
 
 // confirm records that this node has a synced copy of a peer's segments in v, and therefore of the nodes that the peer has copied.
-func (r *replicator) confirm(ctx context.Context, id rotunda.RoomID, room Room, v *view, node rotunda.NodeID) error {
+// damages is disk.damages before the copy. A segment that was found damaged since then may be one that the copy has relied on.
+func (r *replicator) confirm(ctx context.Context, id rotunda.RoomID, room Room, v *view, node rotunda.NodeID, damages int64) error {
 	fresh, err := r.surveyor.review(ctx, id, room, v)
 	if err != nil {
 		return err
 	}
 	l := v.peers[node]
-	return r.disk.editState(id, func(st *state) {
+	var outdated error
+	err = r.disk.editState(id, func(st *state) {
+		if r.disk.damages.Load() != damages {
+			outdated = errCopyOutdated
+			return
+		}
 		covers := map[rotunda.NodeID]string{}
 		for other, sum := range l.State.Covers {
 			if fresh.peers[node].State.Covers[other] == sum { // otherwise the peer has found its copy damaged
@@ -283,6 +297,7 @@ func (r *replicator) confirm(ctx context.Context, id rotunda.RoomID, room Room, 
 		delete(covers, r.cfg.Node)
 		st.Covers, st.Losses = covers, st.merge(v.known).Losses
 	})
+	return cmp.Or(err, outdated)
 }
 
 // packetID identifies a packet of one speaker on all holders.
