@@ -36,6 +36,10 @@ func (s *limiterState) onsetPower(payload []byte, measured float64) float64 {
 	for rising <= onsetFrames && s.in.rises(s.in.newest-rising) {
 		rising++
 	}
+	significant := 2 * measured
+	if s.in.newest <= onsetFrames { // a program resumes in the middle of the stream, so all of its listeners have a new decoder
+		rising, significant = s.in.newest, measured
+	}
 	if s.gain > 0 || rising == 0 || rising > onsetFrames {
 		return measured * s.onsetError
 	}
@@ -44,7 +48,7 @@ func (s *limiterState) onsetPower(payload []byte, measured float64) float64 {
 		packets[i] = s.attenuator.before(int(rising - 1 - i))
 	}
 	packets[rising-1] = payload
-	if power := powerFromStart((*opus.Decoder).Decode, packets[:rising]...); power > max(loudPower, 2*measured) {
+	if power := powerFromStart((*opus.Decoder).Decode, packets[:rising]...); power > max(loudPower, significant) {
 		s.onsetError = power / measured
 	}
 	return measured * s.onsetError
