@@ -156,17 +156,17 @@ func (s *story) checkUsers(found []finding) {
 	}
 }
 
-// failingFor returns how long all of the host's edits at a running node have failed.
+// failingFor returns how long all of the host's edits at a running node have failed. An old failure says nothing about the present.
 func (s *story) failingFor(node rotunda.NodeID) time.Duration {
-	since := time.Now()
+	since, pauseMax := time.Now(), rejoinMax/2
 	for _, r := range slices.Backward(s.requests) {
 		if r.node != node || r.action != retitle {
 			continue
 		}
-		if r.outcome == acknowledged || since.Sub(r.to) > harmMax/3 || r.from.Before(s.seenDown[node]) {
+		if r.outcome == acknowledged || since.Sub(r.to) > pauseMax || r.from.Before(s.seenDown[node]) {
 			break
 		}
-		since = r.from
+		since, pauseMax = r.from, harmMax/3
 	}
 	return time.Since(since)
 }

@@ -165,8 +165,8 @@ func (s *story) publish(ctx context.Context, u *User, at *storyServer) (*rtc.Pub
 	}
 	from := time.Now()
 	p, err := rtc.DialPublisher(ctx, u.session(s.room, "/whip"))
-	if me.Node == "" { // the node unmutes after the session has connected
-		s.addRequest(request{period: period{from, time.Now().Add(enforceWithin)}, action: unmute, node: at.ID, ssrc: me.SSRC, outcome: unknown, err: err})
+	if me.Node == "" { // the node unmutes after the session has connected, with a command that the client cannot observe
+		s.addRequest(request{period: period{from, time.Now().Add(requestTimeout)}, action: unmute, node: at.ID, ssrc: me.SSRC, outcome: unknown, err: err})
 	}
 	return p, err
 }
