@@ -62,9 +62,7 @@ func joinLosses(lists ...[]loss) []loss {
 		var joined []loss
 		for _, l := range all {
 			if n := len(joined) - 1; n >= 0 && source(joined[n], l) == 0 && l.From-distance < joined[n].Until-frameMicros/2 {
-				if joined[n].Until = max(joined[n].Until, l.Until); joined[n].Epoch != l.Epoch {
-					joined[n].Epoch = 0
-				}
+				joined[n].Until, joined[n].Epoch = max(joined[n].Until, l.Until), max(joined[n].Epoch, l.Epoch)
 			} else {
 				joined = append(joined, l)
 			}
@@ -88,7 +86,8 @@ func (d *disk) noteLoss(id rotunda.RoomID, l loss) {
 
 // noteDamage is like noteLoss for audio that was stored. This node then no longer counts as a copy of any other. The caller holds
 // d.changing.
-func (d *disk) noteDamage(id rotunda.RoomID, l loss) {
+func (d *disk) noteDamage(id rotunda.RoomID, epoch rotunda.Epoch, l loss) {
+	l.Epoch = epoch
 	d.damages.Add(1)
 	d.noteLoss(id, l)
 	d.unsaved.update(id, func(u *unsavedLosses) { u.damaged = true })

@@ -242,12 +242,10 @@ func (d *disk) examine(id rotunda.RoomID, g segmentFile) (checksum, error) {
 	}
 	if g.entry.closed() {
 		d.cfg.Logger.Warn("a recorded segment is damaged or missing", "file", path)
-		l := g.loss(lost, g.Begun, sum.last+frameMicros)
-		l.Epoch = g.Epoch
-		d.noteDamage(id, l)
+		d.noteDamage(id, g.Epoch, g.loss(lost, g.Begun, sum.last+frameMicros))
 	} else if g.entry.open || !intact {
 		d.cfg.Logger.Warn("a recorded segment was not finished", "file", path)
-		d.noteDamage(id, g.interruptedAfter(packets))
+		d.noteDamage(id, g.Epoch, g.interruptedAfter(packets))
 	}
 	if g.entry.open && g.onDisk() { // its end may be only in the page cache
 		f, err := os.OpenFile(path, os.O_WRONLY, 0)
