@@ -7,14 +7,13 @@ import (
 
 // What a node receives, in kB/s, as TestWideMesh in node/meshtest measures it with measuredNodes real nodes.
 const (
-	measuredNodes   = 300
-	idleGossip      = 0.9   // over UDP: probes and announcements
-	idleExchange    = 1.5   // over TCP: exchanges of the list of members
-	idleUplink      = 0.023 // at a core node, for each idle edge (TestIdleEdgeSendsLittle)
-	busyUplink      = 0.36  // the same for a busy edge, without its rooms and requests
-	gossipMembers   = 2048  // the most members that package gossip keeps
-	gossipSmallMesh = 24    // beyond it, each node delays the announcement of a changed load by another changeSpacing
-	changeSpacing   = 200 * time.Millisecond
+	measuredNodes = 300
+	idleGossip    = 1.3  // over UDP: probes and announcements
+	idleExchange  = 1.5  // over TCP: exchanges of the list of members
+	uplink        = 0.5  // at a core node, for each edge, without its rooms and requests
+	gossipMembers = 2048 // the most members that package gossip keeps
+	promptMembers = 24   // beyond it, each node delays the announcement of a changed load by another changeSpacing
+	changeSpacing = 200 * time.Millisecond
 )
 
 // idleTraffic extrapolates what an idle edge receives, in kB/s. memberlist repeats a broadcast in proportion to the decimal
@@ -28,39 +27,38 @@ func idleTraffic(nodes int) float64 {
 
 // loadDelay returns the longest time before a node announces an ordinary change of its load.
 func loadDelay(nodes int) time.Duration {
-	return 2*time.Second + time.Duration(max(0, nodes-gossipSmallMesh))*changeSpacing
+	return 2*time.Second + time.Duration(max(0, nodes-promptMembers))*changeSpacing
 }
 
 // measuredPage states what the real code has run. Update it from the output of TestWideMesh.
 func measuredPage(p func(string, ...any)) {
 	p("## Real nodes")
 	p("")
-	p("`ROTUNDA_THOROUGH=1 go test ./node/meshtest -run TestWideMesh -v -timeout 1h` runs whole nodes in one process, in virtual time: five core nodes, and edges")
-	p("in 30 regions. It needs 10 GB of memory, and 20 minutes of a 2 GHz core. The network and the control log are in memory, and no node is short of CPU.")
+	p("In `make thorough`, `TestWideMesh` runs whole nodes in one process, in virtual time: five core nodes, and edges")
+	p("in 30 regions. It needs 13 GB of memory, and 20 minutes of a 2 GHz core. The network and the control log are in memory, and a handshake takes 1 ms.")
 	p("")
 	p("| | 30 nodes | %d nodes |", measuredNodes)
 	p("|---|---|---|")
-	p("| an idle node receives, mean | 0.9 kB/s | 2.5 kB/s |")
-	p("| the busiest idle node receives | 1.7 kB/s | 7.1 kB/s |")
-	p("| edges of a core node | 3 to 8 | 45 to 72 |")
+	p("| an idle node receives, mean | 1.8 kB/s | 3.7 kB/s |")
+	p("| the busiest idle node receives | 5.4 kB/s | 39 kB/s |")
+	p("| edges of a core node | 3 to 9 | 40 to 73 |")
 	p("| links of an idle edge, besides its uplink | 0 | 0 |")
-	p("| a node receives when an edge joins, mean | 12 kB | 14 kB |")
-	p("| a node receives for a ban, mean | 1.8 kB | 0.3 kB |")
+	p("| a node receives when an edge joins, mean | 9 kB | 10 kB |")
+	p("| a node receives for a ban, mean | 2.0 kB | 0.5 kB |")
 	p("")
-	p("The busiest idle node is one that many others have chosen at random for an exchange of the list of members. A core node's traffic also grows in")
-	p("proportion to its edges: failure detection costs it %.3f kB/s for each idle edge, and %.2f kB/s for each [busy one](mesh-traffic.md#uplinks).",
-		idleUplink, busyUplink)
+	p("The busiest idle node is a core node: [failure detection](mesh-traffic.md#uplinks) costs it %.1f kB/s for each of its edges.", uplink)
 	p("It sends each ban to each of its edges. A ban thus costs a core node more than an edge, so its mean is lower in the larger mesh.")
 	p("")
 	p("| scenario with %d nodes | all are healthy after | frames missed, with a listener at each node |", measuredNodes)
 	p("|---|---|---|")
-	p("| all start at once | 7 s | |")
-	p("| 100 edges join a live room | 7 s | 0 |")
-	p("| the load changes on every node; a full node is known everywhere after 2.5 s | 0 s | 0 |")
+	p("| all start at once | 20 s | |")
+	p("| 100 edges join a live room | 9 s | 0 |")
+	p("| the load changes on every node; a full node is known everywhere after 3 s | 0 s | 0 |")
 	p("| a region dies | 14 s | 0 outside that region |")
-	p("| all core nodes stall for 10 s | 13 s | 0 at the edges |")
+	p("| all core nodes stall for 10 s | 11 s | 0 at the edges |")
+	p("| all core nodes restart | 7 s | |")
 	p("")
-	p("As processes on one machine with two cores, 63 nodes that start together are ready within 30 s.")
+	p("As processes on one machine, 100 edges that start together are ready after 17 s on two cores, and after 49 s on one.")
 }
 
 func membershipPage(p func(string, ...any)) {
@@ -69,12 +67,12 @@ func membershipPage(p func(string, ...any)) {
 	p("")
 	p("This section extrapolates the gossip of %d real nodes, with %d core nodes that share the edges equally.", measuredNodes, coresPerRegion*RegionsMax)
 	p("")
-	p("| nodes | gossip into an idle node | uplinks into a core node, idle and busy | longest delay of an ordinary change of load |")
+	p("| nodes | gossip into an idle node | uplinks into a core node | longest delay of an ordinary change of load |")
 	p("|---|---|---|---|")
 	for _, n := range []int{measuredNodes, 1000, 2000} {
 		const cores = coresPerRegion * RegionsMax
 		edges := float64(n-cores) / cores
-		p("| %s | %.1f kB/s | %.1f and %.1f kB/s | %.0f s |", thousands(n), idleTraffic(n), idleUplink*edges, busyUplink*edges, loadDelay(n).Seconds())
+		p("| %s | %.1f kB/s | %.1f kB/s | %.0f s |", thousands(n), idleTraffic(n), uplink*edges, loadDelay(n).Seconds())
 	}
 	p("")
 	p("**The design scales to about 1,000 nodes.** Every node keeps and verifies a record of every other, " +
