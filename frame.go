@@ -35,6 +35,7 @@ type Frame struct {
 	Origin    int64  // microseconds since 1970: for a microphone, when it was spoken, on the room's timeline; else when the origin sent it
 	Level     uint8  // audio level, 0 (loudest) to 127 (silence), in -dBov (RFC 6464 §3)
 	Loudness  uint8  // of a microphone's frame that is subject to the loudness ceiling, as node/audio/ceiling encodes it; else 0
+	Recent    uint8  // like Loudness, for the 3 s before the frame; 0 unless they were louder than speech
 	Hops      uint8  // links crossed so far
 	TooLate   bool   // a microphone's frame that arrived too late to be played live, and is only recorded
 	Stamp     Stamp  // of a program's frame that has sources

@@ -190,7 +190,7 @@ func ParseFrame(b []byte, f *rotunda.Frame) (alias Alias, rest []byte, err error
 		f.Sources.Add(rotunda.SSRC(binary.BigEndian.Uint32(b)))
 		b = b[4:]
 	}
-	f.TooLate, f.Loudness, f.Stamp, f.Unknown = false, 0, rotunda.Stamp{}, rotunda.Unknown{}
+	f.TooLate, f.Loudness, f.Recent, f.Stamp, f.Unknown = false, 0, 0, rotunda.Stamp{}, rotunda.Unknown{}
 	if withFields {
 		if b, err = parseFields(b, f); err != nil {
 			return 0, nil, err

@@ -13,17 +13,18 @@ const (
 	fieldStampTime   = 2
 	fieldStampSource = 3
 	fieldLoudness    = 4
+	fieldRecent      = 5
 )
 
 const (
 	// fieldsFlag is set in the level's byte if the frame has fields.
 	fieldsFlag = 0x80
 	// fieldsMax is the longest output of appendFields.
-	fieldsMax = 1 + 2 + 3 + 3 + 3 + rotunda.UnknownMax
+	fieldsMax = 1 + 2 + 3 + 3 + 3 + 3 + rotunda.UnknownMax
 )
 
 func hasFields(f *rotunda.Frame) bool {
-	return f.TooLate || f.Loudness != 0 || f.Stamp.Valid || len(f.Unknown.Bytes()) > 0
+	return f.TooLate || f.Loudness != 0 || f.Recent != 0 || f.Stamp.Valid || len(f.Unknown.Bytes()) > 0
 }
 
 // appendFields appends the length of a frame's fields, and the fields.
@@ -35,6 +36,7 @@ func appendFields(b []byte, f *rotunda.Frame) []byte {
 		b = fields.AppendUint(b, fieldStampSource, uint64(f.Stamp.Source))
 	}
 	b = fields.AppendUint(b, fieldLoudness, uint64(f.Loudness))
+	b = fields.AppendUint(b, fieldRecent, uint64(f.Recent))
 	b = append(b, f.Unknown.Bytes()...)
 	b[start] = byte(len(b) - start - 1)
 	return b
@@ -61,6 +63,8 @@ func parseFields(b []byte, f *rotunda.Frame) (rest []byte, err error) {
 			source = field.Uint
 		case fieldLoudness:
 			f.Loudness = uint8(min(field.Uint, math.MaxUint8))
+		case fieldRecent:
+			f.Recent = uint8(min(field.Uint, math.MaxUint8))
 		default:
 			f.Unknown.Add(b[:len(b)-len(next)])
 		}

@@ -25,8 +25,8 @@ func TestFrameFields(t *testing.T) {
 		"earliest stamp": {in: "02 1001", stamp: rotunda.Stamp{Valid: true}},
 		"latest stamp":   {in: "05 10c801 1801", stamp: rotunda.Stamp{Valid: true, Source: 1, Units: 199}},
 		"loudness":       {in: "03 20c801", loudness: 200},
-		"unknown":        {in: "08 3007 0801 2a026869", out: "08 0801 3007 2a026869", tooLate: true},
-		"long unknown":   {in: "12 2a0e 0000000000000000000000000000 3007", out: "02 3007"},
+		"unknown":        {in: "08 3007 0801 3a026869", out: "08 0801 3007 3a026869", tooLate: true},
+		"long unknown":   {in: "12 3a0e 0000000000000000000000000000 3007", out: "02 3007"},
 	} {
 		in, want := unhex(t, frameWith(c.in)), unhex(t, frameWith(c.in))
 		if c.out != "" {

@@ -356,7 +356,7 @@ func TestFrameRoundTrip(t *testing.T) {
 
 func TestLongestFrameFitsADatagram(t *testing.T) {
 	f := rotunda.Frame{Seq: 1<<62 - 1, Hops: 15, Payload: make([]byte, rotunda.PayloadMax)}
-	f.TooLate, f.Loudness, f.Stamp = true, 255, rotunda.Stamp{Valid: true, Source: 255, Units: 199}
+	f.TooLate, f.Loudness, f.Recent, f.Stamp = true, 255, 255, rotunda.Stamp{Valid: true, Source: 255, Units: 199}
 	f.Unknown.Add(make([]byte, rotunda.UnknownMax))
 	for f.Sources.Add(0xffffffff) {
 	}

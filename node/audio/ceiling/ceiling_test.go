@@ -324,6 +324,31 @@ func TestReconnectingKeepsTheWindows(t *testing.T) {
 	}
 }
 
+func TestNewHomeKeepsTheWindows(t *testing.T) {
+	// moved returns what is played if another node takes over at a frame.
+	moved := func(packets [][]byte, at int) (played [][]byte) {
+		meter, monitor, limiter := new(ceiling.Meter), new(ceiling.Monitor), new(ceiling.Limiter)
+		for n, p := range packets {
+			if n == 0 || n == at {
+				limiter = new(ceiling.Group).NewLimiter(1, "")
+			}
+			f, now := frame(n, p), start.Add(time.Duration(n)*rotunda.FrameDuration)
+			monitor.Add(now, f, meter.Measure(f))
+			played = append(played, bytes.Clone(limiter.Limit(now, f).Payload))
+		}
+		return played
+	}
+	loud, honest := encode(celt, tone(500, .28, 4)), speech(0, -20)
+	for at := 15; at < 200; at += 25 {
+		if got := ceilingtest.Loudest(decode(moved(loud, at))); !got.Within(ceilingtest.Ceiling) {
+			t.Errorf("with a new home at frame %d: %v", at, got)
+		}
+		if !slices.EqualFunc(moved(honest, at), honest, bytes.Equal) {
+			t.Errorf("a new home at frame %d changes honest speech", at)
+		}
+	}
+}
+
 func TestLimitingEnds(t *testing.T) {
 	after := speech(0, -26)
 	if r := play(slices.Concat(noise(25), after, after)); r.changed[0] > 25+125 || r.markedAtEnd || !r.loudest.Within(ceilingtest.Ceiling) {

@@ -41,6 +41,18 @@ func (h *history) advance(n int64) {
 	h.newest = index
 }
 
+// assume accounts for what another node may have played of a stream with the given short-term power, as before a change of home.
+// The energy's position in the window is unknown, so it counts as late as the power of the current frame makes likely.
+func (h *history) assume(short, current float64) {
+	power := min(max(current, 2*short), .75*limits[0]/momentary)
+	missing := short*shortTerm - h.sum(h.newest, shortTerm)
+	for i := int64(0); i < shortTerm/2 && missing > 0; i++ {
+		added := max(0, min(missing, power-float64(*h.at(h.newest - i))))
+		*h.at(h.newest - i) += float32(added)
+		missing -= added
+	}
+}
+
 // set sets the power of the newest frame.
 func (h *history) set(power float64) { *h.at(h.newest) = float32(power) }
 

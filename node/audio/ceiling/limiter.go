@@ -45,7 +45,9 @@ func (l *Limiter) Limit(now time.Time, f *rotunda.Frame) *rotunda.Frame {
 	}
 	if l.state == nil {
 		l.state = &limiterState{voice: voice{ssrc: l.ssrc, language: l.language, heard: now}, timestamp: f.Timestamp - frameSamples}
-		l.state.out = l.group.earlier(&l.state.voice)
+		if l.state.out = l.group.earlier(&l.state.voice); f.Recent != 0 {
+			l.state.out.assume(powers[f.Recent], powers[f.Loudness])
+		}
 	}
 	s, v, power := l.state, &l.state.voice, powers[f.Loudness]
 	v.heard = now

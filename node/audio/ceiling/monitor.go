@@ -56,12 +56,15 @@ type Monitor struct {
 	loudUntil, blastUntil time.Time
 }
 
-// Add adds a frame, with the power that Meter.Measure has returned for it.
+// Add adds a frame, with the power that Meter.Measure has returned for it, and sets f.Recent.
 func (m *Monitor) Add(now time.Time, f *rotunda.Frame, power float64) {
 	if m.trend == nil {
 		m.trend, m.timestamp = new(trend), f.Timestamp-frameSamples
 	}
 	t, n := m.trend, framesBetween(m.timestamp, f.Timestamp)
+	if f.Recent = 0; (t.short > speechPower || t.mean(momentary) > 2*speechPower) && n < shortTerm {
+		f.Recent = loudnessOf(t.short)
+	}
 	if n <= 0 && n > -historyFrames {
 		return
 	}
