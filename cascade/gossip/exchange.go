@@ -36,7 +36,7 @@ const (
 type attempts struct {
 	count   int
 	running bool
-	failed  bool // the last one
+	failed  bool // the last attempt has failed
 	ended   time.Time
 	jitter  float64
 }

@@ -18,7 +18,7 @@ var ErrBusy = errors.New("the node is busy")
 const (
 	// A node is busy if a handshake has waited for the processor for longer than queueMax, because audio waits in the same queue.
 	queueMax = rotunda.FrameDuration
-	// busyRate is how many uplinks and fetches a busy node still admits in a second, so that it makes progress under any load.
+	// A busy node still admits busyRate uplinks and fetches a second, so that it makes progress under any load.
 	busyRate = 3
 	// refusalCode is the TLS alert internal_error (RFC 9001 §4.8), which crypto/tls sends when admit fails.
 	refusalCode quic.TransportErrorCode = 0x100 + 80

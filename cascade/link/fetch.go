@@ -22,7 +22,7 @@ const (
 	// QuestionMax and FetchedMax are the longest question and the longest answer of a fetch, in octets.
 	QuestionMax = 128 << 10
 	FetchedMax  = 4 << 20
-	// fetchesMax is how many fetches a node answers at once. Meanwhile it refuses more, and those that it has already admitted wait.
+	// A node answers at most fetchesMax fetches at once. Meanwhile it refuses more, and those that it has already admitted wait.
 	fetchesMax = 8
 	// fetchFor bounds the answering of one.
 	fetchFor = 5 * time.Second

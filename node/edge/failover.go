@@ -38,7 +38,7 @@ type failover struct {
 	active    *connection // its feed is applied; it is also current unless it is overdue. May be nil
 	candidate *connection // is being established; may be nil
 	failures  int         // since a connection last proved stable
-	next      *time.Timer // of step
+	next      *time.Timer // schedules the next call of step
 	release   func()      // closes switched
 	warned    map[rotunda.NodeID]bool
 }
