@@ -2,6 +2,7 @@ import type { JSX } from "preact";
 import { render } from "preact";
 import { useEffect, useErrorBoundary } from "preact/hooks";
 import { App } from "./app.ts";
+import { ownAudioSession } from "./client/media/call-mode.ts";
 import { loadAllText, markNames, speak, text, wanted } from "./text/text.ts";
 import { AppContext, prefetching, useApp, useLater, useStore } from "./ui/shared/hooks.ts";
 import { ignoreDoubleClicks } from "./ui/shared/double-click.ts";
@@ -79,6 +80,7 @@ function Withdrawal(props: { room: string; token: string }): JSX.Element | null 
 /** Begins in the person's language, or in English where its messages do not come: a page with the wrong words is better than none. */
 async function begin(root: HTMLElement): Promise<void> {
   surviveTranslation();
+  ownAudioSession();
   keepFocus();
   ignoreDoubleClicks();
   markNames();

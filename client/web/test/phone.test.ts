@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { holdCallMode } from "../src/client/media/call-mode.ts";
+import { holdCallMode, ownAudioSession } from "../src/client/media/call-mode.ts";
 import { replayFormats } from "../src/client/media/replay-formats.ts";
 
 function install(navigator: object, plays: (type: string) => boolean = () => true): void {
@@ -8,7 +8,15 @@ function install(navigator: object, plays: (type: string) => boolean = () => tru
   Object.assign(globalThis, { document: { createElement: () => ({ canPlayType: (type: string) => (plays(type) ? "maybe" : "") }) } });
 }
 
-test("call mode ends with the last capture, and then allows an app's own capture", (t) => {
+test("the library never sets a type that would end an app's own capture", () => {
+  const types = ["auto"];
+  install({ audioSession: Object.defineProperty({}, "type", { get: () => types.at(-1), set: types.push.bind(types) }) });
+  holdCallMode()();
+  assert.deepEqual(types, ["auto", "play-and-record", "auto"]);
+});
+
+test("in the page, call mode ends with the last capture, and then allows a new one", (t) => {
+  ownAudioSession();
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const audioSession = { type: "auto" };
   install({ audioSession });
