@@ -26,8 +26,6 @@ import { hostLinkPrefix, linkExpiry } from "./text/link-expiry.ts";
 import { tell } from "./text/tell.ts";
 import { chosenElsewhere, language, remember, speak, text } from "./text/text.ts";
 
-/** How long a note stays on the screen. It was said as well, and what it tells of can be seen. */
-const noteMs = 5_000;
 /** What comes in this long after each other is said together by the live region. */
 const announceMs = 700;
 /** Most sentences said together: a reader must not talk over the room for a minute. */
@@ -335,11 +333,11 @@ export class App {
     this.note(explain(error), true);
   }
 
-  /** note shows a short text for a while and says it. */
+  /** note queues a short text for display, and announces it. An error goes first. */
   note(words: string, trouble = false): void {
     const note = { id: ++this.#notes, text: words, trouble };
-    this.state.set({ notes: [...this.state.value.notes.filter((each) => each.text !== words), note].slice(-3) });
-    setTimeout(() => this.state.set({ notes: this.state.value.notes.filter(({ id }) => id !== note.id) }), noteMs);
+    const others = this.state.value.notes.filter((each) => each.text !== words).slice(-2);
+    this.state.set({ notes: trouble ? [note, ...others] : [...others, note] });
     this.say(words);
   }
 

@@ -7,7 +7,7 @@ import { loadAllText, markNames, speak, text, wanted } from "./text/text.ts";
 import { AppContext, prefetching, useApp, useLater, useStore } from "./ui/shared/hooks.ts";
 import { ignoreDoubleClicks } from "./ui/shared/double-click.ts";
 import { keepFocus } from "./ui/shared/focus.ts";
-import { Notes } from "./ui/shared/notes.tsx";
+import { FloatingNotes } from "./ui/shared/notes.tsx";
 import { Room } from "./ui/room/room.tsx";
 import { surviveTranslation } from "./ui/shared/translation.ts";
 
@@ -28,7 +28,7 @@ function Page(): JSX.Element {
       {place.room === null ? (/^\/(u\/|transfer)/.test(location.pathname) ? <OtherPage /> : lobby && <lobby.Lobby />) : place.withdrawal ? <Withdrawal room={place.room} token={place.withdrawal} /> : <Room key={`${place.room} ${visit}`} room={place.room} />}
       {handoff && <Handoff key={handoff.from} {...handoff} />}
       {recoveryKey !== "" && <NewRecoveryLink secret={recoveryKey} />}
-      <Notes answers />
+      <FloatingNotes />
       <p class="hidden" role="status" aria-live="polite">
         {announcement}
       </p>

@@ -143,3 +143,12 @@ test("a ban from the mesh is explained with its reason, and only with a contact 
   assert.equal(await explained({ reason: "Spam", contact: "mailto:a@example.org" }), `${banned} · Reason: Spam · To appeal, contact a@example.org`);
   assert.equal(await explained({ contact: "javascript:alert(1)" }), banned);
 });
+
+test("a question to a caller has at most 25 words", () => {
+  for (const { recording: says } of Object.values(catalogues)) {
+    const consents = [says.termsLink, says.termsPublic, says.termsPrivate].map((who) => `${says.ask} ${who} ${says.keptPublished}`);
+    for (const question of [...consents, `${says.unsent} ${says.unsentLead}`]) {
+      assert.ok(question.replace("{time}", "30 days").split(" ").length <= 25, question);
+    }
+  }
+});

@@ -38,6 +38,12 @@ const watchClick = `(path => {
 	return true;
 })(%q)`
 
+// reveal is a page function that scrolls a control into view, and reports whether it is displayed. It expands More options if necessary.
+const reveal = `(e => {
+	e?.closest(".more-options:not([open]) > div")?.previousElementSibling.click();
+	return e?.getClientRects().length > 0 && (e.scrollIntoViewIfNeeded(), true);
+})`
+
 // click clicks the control that matches an XPath with the mouse. If the page moves or re-renders the control just
 // before the click, click retries, as a user would.
 func (p *page) click(xpath, name string) {
@@ -45,7 +51,7 @@ func (p *page) click(xpath, name string) {
 	found := fmt.Sprintf(findByXPath, xpath)
 	var at point
 	for began := time.Now(); time.Since(began) < e2e.Patience; {
-		p.until(fmt.Sprintf("can press %q", name), `(e => e?.getClientRects().length > 0 && (e.scrollIntoViewIfNeeded(), true))(`+found+`)`, e2e.Patience)
+		p.until(fmt.Sprintf("can press %q", name), reveal+`(`+found+`)`, e2e.Patience)
 		at = p.stablePosition(found)
 		x, y := at.X*p.scale, at.Y*p.scale
 		if err := chromedp.Do(p.ctx, chromedp.MouseEvent(chromedp.MouseMoved, x, y)); err != nil {

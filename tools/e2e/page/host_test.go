@@ -102,7 +102,7 @@ func TestPageHostTools(t *testing.T) {
 	ada.clickOn(`//summary[contains(., "Warn")]`)
 	ada.fill("Reason", "Let others finish.")
 	ada.tick("Show the warning to everyone")
-	ada.clickOn(`//details//button[contains(., "Warn")]`)
+	ada.pressInDialog("Warn")
 	cyd.sees("Warning from a host: Let others finish.")
 	bob.sees("Cyd was warned: Let others finish.")
 	ada.press("More")

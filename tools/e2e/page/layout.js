@@ -43,8 +43,8 @@
     return found;
   }
 
-  /** barPositions returns the positions of the bottom bar's last three buttons, which are always present. */
-  const barPositions = () => [...document.querySelectorAll(".dock-row > .round")].slice(-3).map((e) => { const { x, y } = e.getBoundingClientRect(); return `${Math.round(Math.min(x, innerWidth - x - 44))},${Math.round(y)}`; }).join(" ");
+  /** barPositions returns the positions of the bottom bar's last two buttons, which are always present. */
+  const barPositions = () => [...document.querySelectorAll(".dock-row > .round")].slice(-2).map((e) => { const { x, y } = e.getBoundingClientRect(); return `${Math.round(Math.min(x, innerWidth - x - 44))},${Math.round(y)}`; }).join(" ");
 
   /** countObscured counts the participants in the stage's first row that the bottom bar overlaps. In a replay, the play button must be in view instead. */
   function countObscured() {

@@ -101,8 +101,10 @@ func TestPageLayout(t *testing.T) {
 	bo.Call("POST", path+"/requests", `{"note":"About crystal sets"}`, http.StatusOK, nil)
 	l.press("Turn on microphone")
 	l.sees("You are talking, but you are muted.")
-	l.run(`(() => { const note = document.createElement("div"); note.className = "note"; note.textContent = "Warning from a host: let others finish. ".repeat(6); document.querySelector(".notes").append(note); return true })()`)
+	l.run(`(() => { const note = document.createElement("div"); note.className = "note";
+		note.textContent = "Warning from a host: let others finish. ".repeat(6); document.querySelector(".notices").prepend(note); return true })()`)
 	l.checkCombinations("host, talking while muted, and a long note", 1, len(layoutFonts))
+	l.run(`(document.querySelector(".notices > .note").remove(), true)`)
 	l.run(`window.testTrack.dispatchEvent(new Event("mute"))`)
 	l.sees("has muted your microphone")
 	l.check("interrupted")
@@ -140,6 +142,14 @@ func (l *layoutChecker) check(name string) { l.t.Helper(); l.checkCombinations(n
 // checkDialog is like check, but covers half as many combinations. That is enough for a dialog, because its content either
 // fits or scrolls.
 func (l *layoutChecker) checkDialog(name string) { l.t.Helper(); l.checkCombinations(name, 2, 1) }
+
+// sweep is like check, for a screen that TestCalmPage covers in CI. It runs only with ROTUNDA_THOROUGH.
+func (l *layoutChecker) sweep(name string) {
+	l.t.Helper()
+	if e2e.Thorough {
+		l.check(name)
+	}
+}
 
 // checkCombinations checks every nth combination of language and screen size, each with the given number of font settings. Without
 // ROTUNDA_THOROUGH it checks half as many combinations, which still cover each language and each size.

@@ -63,6 +63,8 @@ func TestPageHostOnPhone(t *testing.T) {
 
 	zoe.Call("POST", path+"/pins", `{"url":"https://museum.example.org/sets", "note":"My collection of crystal sets from the twenties"}`, http.StatusOK, nil)
 	ada.until("has the link in the queue", `document.querySelector(".queue .proposal")?.innerText.includes("from the twenties") && document.querySelectorAll(".pin").length === 1`, e2e.Patience)
+	ada.show(size{"", 320, 400}, "light")
+	ada.run(`(scrollTo(0, 0), true)`)
 	ada.until("is pointed to the queue", `document.querySelector(".to-queue")?.innerText.includes("Suggested links")`, e2e.Patience)
 	for _, s := range []size{{"", 320, 568}, phone} {
 		ada.show(s, "light")
@@ -108,7 +110,7 @@ func inView(selector, limit string) string {
 func (l *layoutChecker) checkMenuAndNotices(host *e2e.Caller, path string) {
 	l.t.Helper()
 	l.press("More")
-	l.until("sees End room without scrolling", inView("dialog .danger-words", "innerHeight"), e2e.Patience)
+	l.until("sees End room without scrolling", inView("dialog .end-room", "innerHeight"), e2e.Patience)
 	l.run(`document.querySelector("dialog .plain").closest(".host-actions") !== null && [...document.querySelectorAll(".host-actions button")].every((b) => b.querySelector("svg"))`)
 	l.doesNotSee("Report this room")
 	l.screen("live-menu")

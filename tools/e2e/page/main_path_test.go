@@ -106,15 +106,16 @@ func TestPageModeration(t *testing.T) {
 	bob.press("Lower hand")
 	ada.until("has no card of requests", `!document.querySelector(".queue")`, e2e.Patience)
 	bob.press("Ask to speak")
-	ada.sees("1 waiting to speak.") // nobody has had an answer yet: how long it takes is not known
+	ada.seesHands(1) // nobody has had an answer yet: how long it takes is not known
 	ada.press("Decline Bob")
 	bob.sees("Your request to speak was declined.")
 	bob.press("Ask to speak")
-	ada.sees("1 waiting to speak. Estimated wait: 1 minute.") // by how long the last answer took
+	ada.sees("Estimated wait: 1 minute.") // by how long the last answer took
 	bob.sees("You are next. Estimated wait: 1 minute.")
 	cyd := openBrowser(t, "Cyd", bobsVoice.record(t)) // looks into the lobby
 	cyd.open(mesh.URLs[0])
 	cyd.sees("1 waiting to speak. Estimated wait: 1 minute.")
+	ada.press("Other actions")
 	ada.press("Turn off requests")
 	cyd.open(bob.location())
 	cyd.fill("Your name", "Cyd")
@@ -122,13 +123,14 @@ func TestPageModeration(t *testing.T) {
 	cyd.sees("Requests to speak are turned off.")
 	ada.press("Turn on requests")
 	cyd.press("Ask to speak")
-	ada.press("Next speaker") // Bob, who came first
+	ada.seesHands(2)
+	ada.clickOn(`//section[@class="queue"]//li[1]//button[@title="Approve"]`) // Bob, who came first
 	bob.press("Turn on microphone")
 	bob.press("Unmute")
 	ada.hears(bobsVoice, true)
 	ada.press("Decline all")
 	cyd.sees("Your request to speak was declined.")
-	ada.until("sees that nobody waits any more", `!document.body.innerText.includes("waiting to speak")`, e2e.Patience)
+	ada.seesHands(0)
 
 	// Muted by the host, Bob is silent at once and may speak again when he wants to.
 	ada.press("Bob, Speaker")

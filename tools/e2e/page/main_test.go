@@ -11,7 +11,7 @@ import (
 var long = []string{
 	// `make test` has already run the main path.
 	"TestAHostSpeaksOnOneNodeAndIsHeardOnAnother",
-	// TestPageScreens and the other tests' brief checks of each screen.
+	// TestCalmPage, TestPageScreens and the other tests' brief checks of each screen.
 	"TestPageLayout", "TestBranding", "TestBotsAreMarked", "TestLostMajorityIsExplained",
 	// TestPageHostsEvening, TestPageModeration, TestPageRecurringRoom, TestPageLowersFloorUnderQuietInterpreter and control/room.
 	"TestPageHostTools", "TestPageHostOnPhone", "TestPageModes", "TestPageHandoff", "TestPageModerationReasons", "TestPageScheduledRoom",

@@ -18,7 +18,7 @@ func (p *page) because(fold, why string) {
 	if err := chromedp.Do(p.ctx, chromedp.KeyEvent(why)); err != nil {
 		p.t.Fatalf("%s: type %q: %v", p.who, why, err)
 	}
-	p.clickOn(in + `//button`)
+	p.pressInDialog(fold)
 	p.until("has done it", `document.querySelector("dialog[open]") === null`, e2e.Patience)
 }
 
@@ -63,7 +63,7 @@ func TestPageModerationReasons(t *testing.T) {
 	inCrowd := `//section[contains(@class, "crowd")]//button[contains(., "Bob")]`
 
 	bob.press("Ask to speak")
-	ada.sees("1 waiting to speak.")
+	ada.seesHands(1)
 	ada.clickOn(inCrowd)
 	ada.because("Decline with reason", `<img src=x onerror="document.title='broken'">`)
 	told("Your request to speak was declined: ", `<img src=x onerror="document.title='broken'">`)

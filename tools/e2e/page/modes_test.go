@@ -46,7 +46,7 @@ func TestPageModes(t *testing.T) {
 	bob.press("Ask to speak")
 	bob.sees("Your hand is raised. You are next.")
 	bob.doesNotSee("Estimated wait")
-	ada.sees("1 waiting to speak.")
+	ada.seesHands(1)
 	ada.press("Approve Bob")
 	bob.speaksUp()
 	bob.open(bob.location())
@@ -69,8 +69,9 @@ func TestPageModes(t *testing.T) {
 	cyd, dee := e2e.NewCaller(t, mesh.URLs[0], "Cyd"), e2e.NewCaller(t, mesh.URLs[0], "Dee")
 	e2e.Terminal(t, "listen", mesh.URLs[0]+"/r/"+room, "--token", cyd.Token, "--duration", "10m") // who is not there keeps no place in the queue
 	cyd.Call("POST", "/v1/rooms/"+room+"/requests", "{}", http.StatusOK, nil)
-	for _, p := range []*page{ada, bob} {
-		if n := p.waits("1 waiting to speak."); n < 1 || n > 10 {
+	ada.seesHands(1)
+	for p, words := range map[*page]string{ada: "", bob: "1 waiting to speak."} {
+		if n := p.waits(words); n < 1 || n > 10 {
 			t.Errorf("%s sees a wait of %d minutes, want what Bob's took, or as long as Cyd waits already", p.who, n)
 		}
 	}
@@ -103,8 +104,9 @@ func TestPageModes(t *testing.T) {
 	asks()
 	next := bob.waits("Your hand is raised. You are next.")
 	cyd.Call("POST", "/v1/rooms/"+room+"/requests", "{}", http.StatusOK, nil)
-	for _, p := range []*page{ada, bob} {
-		if last := p.waits("2 waiting to speak."); next < 1 || next > 10 || last <= next || last > 20 {
+	ada.seesHands(2)
+	for p, words := range map[*page]string{ada: "", bob: "2 waiting to speak."} {
+		if last := p.waits(words); next < 1 || next > 10 || last <= next || last > 20 {
 			t.Errorf("%s sees %d minutes for the last of two, and Bob %d for the first: want up to a turn of 10 minutes each", p.who, last, next)
 		}
 	}

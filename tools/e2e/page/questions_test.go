@@ -56,7 +56,7 @@ func TestPageQuestionsAndPolls(t *testing.T) {
 	ada.press("25 · Questions")
 	ada.sees("Name hidden")
 	ada.screen("questions-host")
-	ada.checkDialog("the host's questions")
+	ada.sweep("the host's questions")
 	for _, text := range []string{"two tides", "(0)", "آخر؟ (1)"} {
 		ada.clickOn(inQuestion(text, "Approve"))
 		ada.doesNotSeeSoon(text)
@@ -64,7 +64,7 @@ func TestPageQuestionsAndPolls(t *testing.T) {
 	bob.clickOn(inQuestion("لماذا", "Vote"))
 	bob.until("has voted", `document.querySelector(".question-vote[aria-pressed=true]")?.innerText.includes("1")`, e2e.Patience)
 	bob.screen("questions-listener")
-	bob.checkDialog("a listener's questions")
+	bob.sweep("a listener's questions")
 	bob.closes()
 	cyd.sees("3 · Write a question")
 	cyd.run(questionCode + ` === ""`)

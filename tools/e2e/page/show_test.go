@@ -53,7 +53,7 @@ func TestPageHostOwnsHerShow(t *testing.T) {
 	ada.sees("Prepare your room")
 	ada.hasHeading(showTitle)
 	ada.hasRecordSwitches("true,true")
-	ada.sees("Include your voice in the recording?")
+	ada.sees("Record your voice?")
 	ada.noErrors()
 }
 

@@ -35,7 +35,7 @@ func TestPageStatusChips(t *testing.T) {
 		}
 		calm("without captions")
 		l.screen("status-" + name)
-		l.check("all chips of a " + name)
+		l.sweep("all chips of a " + name)
 		l.clickOn(`//button[contains(@class, "captions-button")]`)
 		l.sees("Good evening, and welcome.")
 		calm("with captions")

@@ -1,34 +1,55 @@
 import type { JSX } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import type { View } from "../../client/core/view.ts";
-import { stage } from "../../client/core/view.ts";
-import type { Session } from "../../client/room/session.ts";
-import { text } from "../../text/text.ts";
+import { asking, pins, stage } from "../../client/core/view.ts";
+import { count, text } from "../../text/text.ts";
 import { useLimited } from "../room/limited.ts";
-import type { Sheet } from "../room/menu.tsx";
+import type { NoticeProps } from "../room/notices.tsx";
 import { useApp, useBusy } from "../shared/hooks.ts";
 
-/** The dock has space for this many loud speakers on a phone. The stage marks all of them. */
-const loudMax = 2;
+/** LoudAlert names the first speaker who has sent a blast. The stage marks all of them. */
+export function LoudAlert({ session, view, open }: NoticeProps): JSX.Element | null {
+  const loud = stage(view).find(useLimited(session));
+  if (!loud) return null;
+  const { user, name, lookalike = false } = loud;
+  return <Loud key={user} name={name} lookalike={lookalike} choose={() => open({ is: "person", person: { user, name } })} />;
+}
 
-/** Alerts are a moderator's urgent lines in the dock: who is too loud, and raid protection with its undo. */
-export function Alerts({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
+/** RaidNotice offers to turn raid protection off. */
+export function RaidNotice({ session, view }: NoticeProps): JSX.Element | null {
   const [busy, run] = useBusy();
-  const loud = stage(view).filter(useLimited(session)).slice(0, loudMax);
+  if (!view.raid) return null;
   return (
-    <>
-      {view.raid && (
-        <p class="raid-on">
-          <span role="status">{text.moderation.raidOn}</span>
-          <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.send("DELETE", "/raid"))}>
-            {text.moderation.raidOff}
-          </button>
-        </p>
-      )}
-      {loud.map(({ user, name, lookalike = false }) => (
-        <Loud key={user} name={name} lookalike={lookalike} choose={() => open({ is: "person", person: { user, name } })} />
-      ))}
-    </>
+    <p class="raid-on">
+      <span role="status">{text.moderation.raidOn}</span>
+      <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.send("DELETE", "/raid"))}>
+        {text.moderation.raidOff}
+      </button>
+    </p>
+  );
+}
+
+/** ToQueue links to the queue while a poll, captions or a small screen push it out of view. */
+export function ToQueue({ view }: { view: View }): JSX.Element | null {
+  const hands = asking(view);
+  const n = hands || pins(view).filter((pin) => !pin.approved).length;
+  const [hidden, setHidden] = useState(false);
+  const heading = () => document.querySelector(".queue h2");
+  useEffect(() => {
+    if (n === 0) return setHidden(false);
+    const measure = () => {
+      const edge = document.querySelector(".notices")?.getBoundingClientRect().bottom ?? innerHeight; // independent of this link's own height
+      setHidden((heading()?.getBoundingClientRect().bottom ?? 0) > edge);
+    };
+    const timer = setInterval(measure, 500);
+    return () => clearInterval(timer);
+  }, [n > 0]);
+  if (n === 0 || !hidden) return null;
+  return (
+    <button type="button" class="link to-queue" onClick={() => heading()?.scrollIntoView({ block: "center" })}>
+      {hands > 0 ? text.queue.title : text.pins.proposed}
+      <span class="count">{count(n)}</span>
+    </button>
   );
 }
 

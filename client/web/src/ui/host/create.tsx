@@ -14,7 +14,7 @@ import { language, text } from "../../text/text.ts";
 import { freshKey, VisibilityField } from "./admission.tsx";
 import type { Draft } from "./details.tsx";
 import { blank, DetailsFields, detailsOf, draftOf } from "./details.tsx";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useDraft } from "../shared/draft.ts";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Legal } from "../shared/legal.tsx";
@@ -96,7 +96,7 @@ export function Create({ close, previous }: { close: () => void; previous?: View
   );
 
   return (
-    <Dialog title={previous ? text.schedule.scheduleNext : text.create.title} close={close} footer={buttons}>
+    <Dialog title={previous ? text.schedule.scheduleNext : text.create.title} close={close}>
       <form id="create" class="form" onSubmit={submit}>
         <p class="soft">{text.create.lead}</p>
         <LinkExpiry startsAt={later ? at : undefined} />
@@ -131,6 +131,7 @@ export function Create({ close, previous }: { close: () => void; previous?: View
         )}
         <Legal />
       </form>
+      <Footer>{buttons}</Footer>
     </Dialog>
   );
 }

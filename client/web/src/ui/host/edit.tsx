@@ -5,7 +5,7 @@ import { titleScopes } from "../../client/core/title-scope.ts";
 import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useBusy } from "../shared/hooks.ts";
 import { changesOf, DetailsFields, draftOf } from "./details.tsx";
 import { localTime, StartField } from "./schedule.tsx";
@@ -43,17 +43,17 @@ export function EditSheet({ session, view, close }: { session: Session; view: Vi
   );
   return (
     <Dialog title={text.host.edit} close={close}>
-      <form class="form" onSubmit={submit}>
+      <form id="edit-form" class="form" onSubmit={submit}>
         {scheduled && <StartField value={at} change={setAt} />}
         <DetailsFields draft={draft} change={setDraft} belowTitle={scopeField} open />
-        <div class="actions">
+        <Footer>
           <button type="button" class="plain" onClick={close}>
             {text.create.cancel}
           </button>
-          <button type="submit" class="primary" disabled={busy}>
+          <button type="submit" form="edit-form" class="primary" disabled={busy}>
             {text.create.save}
           </button>
-        </div>
+        </Footer>
       </form>
     </Dialog>
   );

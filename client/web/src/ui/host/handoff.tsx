@@ -7,7 +7,7 @@ import type { HandoffRequest, View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/handoff.css";
 import { text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useApp, useBusy, useNow } from "../shared/hooks.ts";
 
 /** How often the host's page polls for the other host's answer. */
@@ -137,7 +137,7 @@ function Answer({ session, target, request, update }: Asked & { session: Session
           {text.handoff.left({ n: left })}
         </p>
       )}
-      <div class="actions">
+      <Footer>
         <button type="button" class="plain" onClick={back}>
           {open ? text.handoff.withdraw : text.handoff.another}
         </button>
@@ -146,7 +146,7 @@ function Answer({ session, target, request, update }: Asked & { session: Session
             {text.handoff.confirm}
           </button>
         )}
-      </div>
+      </Footer>
     </>
   );
 }

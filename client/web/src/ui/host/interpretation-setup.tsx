@@ -11,7 +11,7 @@ import { bothNames, localName } from "../../text/language-name.ts";
 import { locale, text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { spoken } from "./details.tsx";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Cross, Plus } from "../shared/icons.tsx";
 import { Roster } from "../room/people.tsx";
@@ -64,7 +64,7 @@ function AddLanguage({ session, languages }: { session: Session; languages: read
     });
   };
   return (
-    <form class="form" onSubmit={submit}>
+    <form id="language-form" class="form" onSubmit={submit}>
       <label class="field">
         <span>{say.newLanguage}</span>
         <select required value={languages.includes(choice) ? "" : choice} onChange={(event) => setChoice(event.currentTarget.value)}>
@@ -94,9 +94,11 @@ function AddLanguage({ session, languages }: { session: Session; languages: read
           />
         </label>
       )}
-      <button type="submit" class="primary" disabled={busy}>
-        {say.add}
-      </button>
+      <Footer>
+        <button type="submit" form="language-form" class="primary" disabled={busy}>
+          {say.add}
+        </button>
+      </Footer>
     </form>
   );
 }
@@ -131,14 +133,14 @@ function Channel({ session, view, tag }: Props & { tag: string }): JSX.Element {
       {step === "remove" && (
         <Dialog title={remove} close={close}>
           <p>{say.removeLead}</p>
-          <div class="actions">
+          <Footer>
             <button type="button" class="plain" onClick={close}>
               {text.create.cancel}
             </button>
             <button type="button" class="danger" disabled={busy} onClick={() => void run(() => explained(session.api.removeLanguage(tag), {}))}>
               {say.removeShort}
             </button>
-          </div>
+          </Footer>
         </Dialog>
       )}
     </section>

@@ -7,25 +7,26 @@ import type { StatusProps } from "../room/status.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Hand, Lock, MicOff, Pencil, Sliders, Stop } from "../shared/icons.tsx";
 import { Ban, Bars, Book, Globe, History, Link, Megaphone, Music, People, Person, Question, Record, Shield, Subtitles, Timer } from "../shared/menu-icons.tsx";
-import { MenuItem } from "../shared/menu-item.tsx";
+import { MenuItem, MoreOptions } from "../shared/menu-item.tsx";
 import { SavedSwitch } from "../shared/saved-switch.tsx";
 import { QualityField } from "./quality.tsx";
 import { Planning } from "./schedule.tsx";
 import { lastingRole } from "../shared/ownership.ts";
 
 /**
- * HostMenu is the menu of a host or co-host who has joined. It has actions for the live moment, three groups and the exit.
+ * HostMenu is the menu of a host or co-host who has joined. It has at most six actions for the live moment, and then three groups.
  * A new setting or log belongs in one of the groups.
  */
 export function HostMenu(props: StatusProps): JSX.Element {
   const { session, view, open } = props;
   const records = useStore(useApp().state, ({ door }) => door?.record);
-  const close = () => open(null);
+  const [raided] = useState(view.raid !== undefined);
+  const pin = (!view.recording || lastingRole(session) !== "speaker") && <MenuItem icon={<Link />} label={text.pins.add} onClick={() => open({ is: "pin" })} />;
   const warning = view.recording?.access === "private" ? "" : text.host.lockRecorded;
   return (
     <>
       <section class="host-actions" aria-label={text.host.title}>
-        {view.state === "live" && <Raid {...props} />}
+        {raided && <Raid {...props} on />}
         <Action {...props} icon={<MicOff />} label={text.host.muteAll} work={() => session.api.muteAll()} done={text.host.mutedAll} />
         {view.recording?.on || view.recording?.suspended ? (
           <Action {...props} icon={<Stop />} label={text.recording.stop} work={() => session.api.setRecorded(false)} />
@@ -35,30 +36,33 @@ export function HostMenu(props: StatusProps): JSX.Element {
             <Action {...props} icon={<Record />} label={text.recording.start} work={() => session.api.setRecorded(true)} done={view.locked ? warning : ""} />
           )
         )}
-        <Action
-          {...props}
-          icon={<Lock />}
-          label={view.locked ? text.host.unlock : text.host.lock}
-          work={() => session.api.lock(!view.locked)}
-          done={!view.locked && view.recording?.on ? warning : ""}
-        />
-        {(!view.recording || lastingRole(session) !== "speaker") && <MenuItem icon={<Link />} label={text.pins.add} onClick={() => open({ is: "pin" })} />}
-      </section>
-      <div class="stack">
         {!session.waits && <MenuItem icon={<Music />} label={text.play.title} onClick={() => open({ is: "play" })} />}
-        <MenuItem icon={<Sliders />} label={text.host.settings} onClick={() => open({ is: "room-settings" })} />
-        <MenuItem icon={<People />} label={text.host.moderation} onClick={() => open({ is: "moderation" })} />
-        <MenuItem icon={<Person />} label={text.host.own} onClick={() => open({ is: "own-settings" })} />
-      </div>
-      {view.state === "scheduled" && session.role === "host" && <Planning {...props} />}
-      <Exits session={session} close={close} />
+        {!view.standIn && pin}
+        {view.state === "live" && !raided && <Raid {...props} on={false} />}
+      </section>
+      <Exits {...props} />
+      <MoreOptions>
+        <div class="stack">
+          {view.standIn && pin}
+          <Action
+            {...props}
+            icon={<Lock />}
+            label={view.locked ? text.host.unlock : text.host.lock}
+            work={() => session.api.lock(!view.locked)}
+            done={!view.locked && view.recording?.on ? warning : ""}
+          />
+          <MenuItem icon={<Sliders />} label={text.host.settings} onClick={() => open({ is: "room-settings" })} />
+          <MenuItem icon={<People />} label={text.host.moderation} onClick={() => open({ is: "moderation" })} />
+          <MenuItem icon={<Person />} label={text.host.own} onClick={() => open({ is: "own-settings" })} />
+        </div>
+        {view.state === "scheduled" && session.role === "host" && <Planning {...props} />}
+      </MoreOptions>
     </>
   );
 }
 
 /** Raid turns raid protection on or off. The button does not change while it is shown, in case another moderator is faster. */
-function Raid(props: StatusProps): JSX.Element {
-  const [on] = useState(props.view.raid !== undefined);
+function Raid({ on, ...props }: StatusProps & { on: boolean }): JSX.Element {
   const work = () => props.session.api.send<void>(on ? "DELETE" : "PUT", "/raid");
   return (
     <div class="raid-action">
@@ -73,25 +77,29 @@ export function RoomSettings(props: StatusProps): JSX.Element {
   const { session, view, open } = props;
   const newcomers = useStore(session.presence, ({ joined }) => joined);
   return (
-    <div class="stack">
-      {lastingRole(session) !== "speaker" && <MenuItem icon={<Pencil />} label={text.host.edit} onClick={() => open({ is: "edit" })} />}
-      {view.rules && <MenuItem icon={<Book />} label={text.room.rules} onClick={() => open({ is: "rules" })} />}
-      <MenuItem icon={<Question />} label={text.questions.setUp} onClick={() => open({ is: "questions" })} />
-      <MenuItem icon={<Timer />} label={text.turns.title} onClick={() => open({ is: "turns" })} />
-      <MenuItem icon={<Subtitles />} label={text.captions.setUp} onClick={() => open({ is: "captions" })} />
-      <MenuItem icon={<Globe />} label={text.interpretation.title} onClick={() => open({ is: "interpretation" })} />
-      <Action {...props} icon={<Megaphone />} label={text.host.refresh} work={() => session.api.refresh()} />
-      {newcomers > 0 && <p class="soft fine">{text.host.joined({ n: newcomers })}</p>}
-      <QualityField {...props} />
-      {(view.policy?.loudnessCeiling === "off" || lastingRole(session) !== "speaker") && (
-        <SavedSwitch
-          label={text.moderation.ceiling}
-          lead={text.moderation.ceilingLead}
-          checked={view.policy?.loudnessCeiling !== "off"}
-          save={(on) => session.api.edit({ policy: { loudnessCeiling: on ? "on" : "off" } })}
-        />
-      )}
-    </div>
+    <>
+      <div class="stack">
+        {lastingRole(session) !== "speaker" && <MenuItem icon={<Pencil />} label={text.host.edit} onClick={() => open({ is: "edit" })} />}
+        <MenuItem icon={<Question />} label={text.questions.setUp} onClick={() => open({ is: "questions" })} />
+        <MenuItem icon={<Timer />} label={text.turns.title} onClick={() => open({ is: "turns" })} />
+        <MenuItem icon={<Subtitles />} label={text.captions.setUp} onClick={() => open({ is: "captions" })} />
+        <MenuItem icon={<Globe />} label={text.interpretation.title} onClick={() => open({ is: "interpretation" })} />
+        <Action {...props} icon={<Megaphone />} label={text.host.refresh} work={() => session.api.refresh()} />
+        {newcomers > 0 && <p class="soft fine">{text.host.joined({ n: newcomers })}</p>}
+      </div>
+      <MoreOptions>
+        {view.rules && <MenuItem icon={<Book />} label={text.room.rules} onClick={() => open({ is: "rules" })} />}
+        <QualityField {...props} />
+        {(view.policy?.loudnessCeiling === "off" || lastingRole(session) !== "speaker") && (
+          <SavedSwitch
+            label={text.moderation.ceiling}
+            lead={text.moderation.ceilingLead}
+            checked={view.policy?.loudnessCeiling !== "off"}
+            save={(on) => session.api.edit({ policy: { loudnessCeiling: on ? "on" : "off" } })}
+          />
+        )}
+      </MoreOptions>
+    </>
   );
 }
 

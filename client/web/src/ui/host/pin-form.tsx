@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { moderates } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useDraft } from "../shared/draft.ts";
 import { useBusy } from "../shared/hooks.ts";
 
@@ -16,7 +16,7 @@ export function PinForm({ session, close }: { session: Session; close: () => voi
   };
   return (
     <Dialog title={moderates(session.role) ? text.pins.add : text.pins.propose} close={close}>
-      <form class="form" onSubmit={submit}>
+      <form id="pin-form" class="form" onSubmit={submit}>
         <label class="field">
           <span>{text.pins.url}</span>
           <input
@@ -34,11 +34,11 @@ export function PinForm({ session, close }: { session: Session; close: () => voi
           <span>{text.pins.note}</span>
           <input maxLength={280} value={note} onInput={(event) => change({ note: event.currentTarget.value })} />
         </label>
-        <div class="actions">
-          <button type="submit" class="primary" disabled={busy}>
+        <Footer>
+          <button type="submit" form="pin-form" class="primary" disabled={busy}>
             {moderates(session.role) ? text.pins.add : text.pins.propose}
           </button>
-        </div>
+        </Footer>
       </form>
     </Dialog>
   );

@@ -1,14 +1,15 @@
 import type { JSX } from "preact";
+import { useState } from "preact/hooks";
 import type { SpeakRequest, View } from "../../client/core/view.ts";
 import { asking, pins, queue } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { ago, count, text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { useApp, useBusy, useNow, useStore } from "../shared/hooks.ts";
-import { Check, Cross } from "../shared/icons.tsx";
+import { Check, Cross, More } from "../shared/icons.tsx";
 import type { Chosen } from "../room/person.tsx";
 import { addressOf } from "../room/pins.tsx";
-import { Waiting } from "../shared/wait.tsx";
+import { Wait } from "../shared/wait.tsx";
 import { Marks } from "./marks.tsx";
 
 /** Queue is what hosts and co-hosts see of those who ask to speak, in the order in which they asked. */
@@ -18,15 +19,7 @@ export function Queue({ session, view, choose }: { session: Session; view: View;
   const hidden = asking(view) - requests.length;
   return (
     <section class="queue" aria-label={text.queue.title}>
-      {requests[0] && (
-        <>
-          <h2>
-            {text.queue.title}
-            <span class="count">{count(asking(view))}</span>
-          </h2>
-          <Crowd session={session} view={view} next={requests[0].user} />
-        </>
-      )}
+      {requests[0] && <Heading session={session} view={view} />}
       <ol>
         {requests.map((request) => (
           <li key={request.user}>
@@ -35,7 +28,7 @@ export function Queue({ session, view, choose }: { session: Session; view: View;
         ))}
       </ol>
       {hidden > 0 && <p class="soft">{text.room.crowdMore({ n: hidden })}</p>}
-      <Waiting view={view} />
+      <p class="soft fine">{requests[0] && <Wait view={view} place={asking(view)} />}</p>
       <Proposals session={session} view={view} />
       <Invited session={session} view={view} />
     </section>
@@ -80,8 +73,9 @@ function Proposals({ session, view }: { session: Session; view: View }): JSX.Ele
   );
 }
 
-/** Crowd is what one tap does for all who ask: the first comes on stage, nobody more may ask, everybody is declined. */
-function Crowd({ session, view, next }: { session: Session; view: View; next: string }): JSX.Element {
+/** Heading counts the requests. Its button reveals the actions that apply to all of them. */
+function Heading({ session, view }: { session: Session; view: View }): JSX.Element {
+  const [expanded, expand] = useState(false);
   const [busy, run] = useBusy();
   const who = view.raid ? undefined : view.policy?.requests;
   const act = (label: string, work: () => Promise<void>) => (
@@ -90,12 +84,24 @@ function Crowd({ session, view, next }: { session: Session; view: View; next: st
     </button>
   );
   return (
-    <p class="queue-all">
-      {act(text.queue.first, () => session.api.approve(next))}
-      {who === "everyone" && act(text.queue.close, () => session.api.edit({ policy: { requests: "closed" } }))}
-      {who === "closed" && act(text.queue.open, () => session.api.edit({ policy: { requests: "everyone" } }))}
-      {act(text.queue.clear, () => session.api.denyAll())}
-    </p>
+    <>
+      <div class="queue-head">
+        <h2>
+          {text.queue.title}
+          <span class="count">{count(asking(view))}</span>
+        </h2>
+        <button type="button" class="round quiet" aria-label={text.questions.more} aria-expanded={expanded} onClick={() => expand(!expanded)}>
+          <More />
+        </button>
+      </div>
+      {expanded && (
+        <p class="queue-all">
+          {who === "everyone" && act(text.queue.close, () => session.api.edit({ policy: { requests: "closed" } }))}
+          {who === "closed" && act(text.queue.open, () => session.api.edit({ policy: { requests: "everyone" } }))}
+          {act(text.queue.clear, () => session.api.denyAll())}
+        </p>
+      )}
+    </>
   );
 }
 

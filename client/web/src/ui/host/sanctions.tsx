@@ -1,14 +1,13 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { isGuest } from "../../client/core/api.ts";
-import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import type { Chosen } from "../room/person.tsx";
 import { useBusy } from "../shared/hooks.ts";
-import { Door, Lock, Mic } from "../shared/icons.tsx";
-import { Ban } from "../shared/menu-icons.tsx";
+import { Lock, Mic } from "../shared/icons.tsx";
 import { lastingRole } from "../shared/ownership.ts";
+import { Footer } from "../shared/dialog.tsx";
 
 /** The longest reason that the API accepts. */
 export const reasonMax = 280;
@@ -19,34 +18,14 @@ interface Props {
   close: () => void;
 }
 
-/** Sanctions are a moderator's urgent actions: silencing a speaker, removal and a ban. */
-export function Sanctions({ view, removable, ...props }: Props & { view: View; removable: boolean }): JSX.Element {
-  const [removal, setRemoval] = useState<"remove" | "ban" | null>(null);
-  const speaker = view.participants[props.person.user];
-  const opener = (kind: "remove" | "ban", icon: JSX.Element, label: string) => (
-    <button type="button" class="plain danger-words" aria-expanded={removal === kind} onClick={() => setRemoval(kind)}>
-      {icon}
-      {label}
-    </button>
-  );
-  return (
-    <div class="sanctions">
-      {speaker && <Silence {...props} silenced={speaker.silenced === true} />}
-      {removable && opener("remove", <Door />, text.person.remove)}
-      {removable && opener("ban", <Ban />, text.moderation.ban)}
-      {removable && removal && <Removal {...props} bans={removal === "ban"} />}
-    </div>
-  );
-}
-
 /** Silence mutes a speaker until a moderator lifts it. The button does not change while it is shown, in case another moderator is faster. */
-function Silence({ session, person, close, silenced }: Props & { silenced: boolean }): JSX.Element {
+export function Silence({ session, person, close, silenced }: Props & { silenced: boolean }): JSX.Element {
   const [lifts] = useState(silenced);
   const [busy, run] = useBusy();
   const send = () => session.api.send(lifts ? "DELETE" : "PUT", `/participants/${encodeURIComponent(person.user)}/silence`);
   return (
     <div class="silence">
-      <button type="button" class={lifts ? "plain" : "danger"} disabled={busy} onClick={() => void run(send).then((done) => done && close())}>
+      <button type="button" class="plain" disabled={busy} onClick={() => void run(send).then((done) => done && close())}>
         {lifts ? <Mic /> : <Lock />}
         {lifts ? text.moderation.release : text.moderation.silence}
       </button>
@@ -56,7 +35,7 @@ function Silence({ session, person, close, silenced }: Props & { silenced: boole
 }
 
 /** Removal confirms a removal or a ban. Unless bans is set, the ban is optional. */
-function Removal({ session, person, close, bans }: Props & { bans: boolean }): JSX.Element {
+export function Removal({ session, person, close, bans }: Props & { bans: boolean }): JSX.Element {
   const [checked, check] = useState(false);
   const [everywhere, setEverywhere] = useState(false);
   const [reason, setReason] = useState("");
@@ -64,7 +43,7 @@ function Removal({ session, person, close, bans }: Props & { bans: boolean }): J
   const ban = bans || checked;
   const send = () => session.api.remove(person, { ban, everywhere: ban && everywhere, reason: reason.trim() });
   return (
-    <div class="danger-zone">
+    <div class="form">
       <label class="field">
         <span>{text.person.reason}</span>
         <input maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
@@ -82,9 +61,14 @@ function Removal({ session, person, close, bans }: Props & { bans: boolean }): J
           <span>{text.person.everywhere}</span>
         </label>
       )}
-      <button type="button" class="danger" disabled={busy} onClick={() => void run(send).then((done) => done && close())}>
-        {bans ? text.moderation.banSure({ name: person.name }) : text.person.removeSure({ name: person.name })}
-      </button>
+      <Footer>
+        <button type="button" class="plain" onClick={close}>
+          {text.room.keep}
+        </button>
+        <button type="button" class="danger" disabled={busy} onClick={() => void run(send).then((done) => done && close())}>
+          {bans ? text.moderation.banSure({ name: person.name }) : text.person.removeSure({ name: person.name })}
+        </button>
+      </Footer>
     </div>
   );
 }

@@ -6,7 +6,7 @@ import type { Session } from "../../client/room/session.ts";
 import { locale, text } from "../../text/text.ts";
 import type { StatusProps } from "../room/status.tsx";
 import { CalendarLink } from "../shared/calendar.tsx";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { RemindButton } from "../shared/follow.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Cross } from "../shared/icons.tsx";
@@ -89,7 +89,7 @@ export function ScheduleSheet({ session, view, close }: { session: Session; view
   };
   return (
     <Dialog title={text.schedule.change} close={close}>
-      <form class="form" onSubmit={submit}>
+      <form id="schedule-form" class="form" onSubmit={submit}>
         <StartField value={at} change={setAt} />
         {owns && <RepeatField value={rule} change={setRule} start={at} timeZone={timeZone} />}
         {owns && rule === repeat?.rule && at !== planned && (
@@ -104,14 +104,14 @@ export function ScheduleSheet({ session, view, close }: { session: Session; view
           </fieldset>
         )}
         {repeat && rule === "" && <p class="soft">{text.schedule.last}</p>}
-        <div class="actions">
+        <Footer>
           <button type="button" class="plain" onClick={close}>
             {text.create.cancel}
           </button>
-          <button type="submit" class="primary" disabled={busy}>
+          <button type="submit" form="schedule-form" class="primary" disabled={busy}>
             {text.create.save}
           </button>
-        </div>
+        </Footer>
       </form>
     </Dialog>
   );
@@ -152,14 +152,16 @@ function CancelChoices({ session, close }: { session: Session; close: () => void
   return (
     <>
       {repeat && <p class="soft">{text.schedule.skipLead}</p>}
-      <button type="button" class="danger" disabled={busy} onClick={() => cancel(false)}>
-        {repeat ? text.schedule.skipSure : text.host.cancelSure}
-      </button>
-      {repeat && repeat.host === session.me && (
-        <button type="button" class="plain danger-words" disabled={busy} onClick={() => cancel(true)}>
-          {text.schedule.cancelAll}
+      <Footer>
+        <button type="button" class="danger" disabled={busy} onClick={() => cancel(false)}>
+          {repeat ? text.schedule.skipSure : text.host.cancelSure}
         </button>
-      )}
+        {repeat && repeat.host === session.me && (
+          <button type="button" class="plain danger-words" disabled={busy} onClick={() => cancel(true)}>
+            {text.schedule.cancelAll}
+          </button>
+        )}
+      </Footer>
     </>
   );
 }

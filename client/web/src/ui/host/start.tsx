@@ -6,7 +6,7 @@ import type { Session } from "../../client/room/session.ts";
 import { text, when } from "../../text/text.ts";
 import { ifAbleToSpeak } from "../room/may-speak.ts";
 import type { Sheet } from "../room/menu.tsx";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useApp, useBusy } from "../shared/hooks.ts";
 
 /** A host who starts a room more than this many milliseconds before its time is asked to confirm. */
@@ -30,14 +30,14 @@ export function useConfirmedStart(view: View, start: () => void): [press: () => 
     asking ? (
       <Dialog key="early" title={text.schedule.earlyTitle} close={close}>
         <p>{text.schedule.earlyLead({ when: when(view.startsAt, clock.now) })}</p>
-        <div class="actions">
+        <Footer>
           <button type="button" class="plain" onClick={close}>
             {text.create.cancel}
           </button>
           <button type="button" class="primary" onClick={confirm}>
             {text.schedule.startNow}
           </button>
-        </div>
+        </Footer>
       </Dialog>
     ) : null,
   ];

@@ -4,7 +4,7 @@ import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { duration } from "../../text/duration.ts";
 import { text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useBusy } from "../shared/hooks.ts";
 
 /** The turn lengths on offer, in seconds. */
@@ -30,7 +30,7 @@ export function TurnsSheet({ session, view, close }: { session: Session; view: V
             ))}
           </select>
         </label>
-        <div class="actions">
+        <Footer>
           {view.rotation && (
             <button type="button" class="plain" disabled={busy} onClick={() => act(() => session.api.stopRotation())}>
               {text.turns.stop}
@@ -39,7 +39,7 @@ export function TurnsSheet({ session, view, close }: { session: Session; view: V
           <button type="button" class="primary" disabled={busy} onClick={() => act(() => session.api.rotate(seconds))}>
             {text.turns.start}
           </button>
-        </div>
+        </Footer>
       </div>
     </Dialog>
   );

@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import type { Poll } from "../../client/core/questions.ts";
 import { text } from "../../text/text.ts";
 import type { StatusProps } from "../room/status.tsx";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useDraft } from "../shared/draft.ts";
 import { useApp } from "../shared/hooks.ts";
 import { saveFile } from "../shared/save-file.ts";
@@ -104,7 +104,7 @@ function PollForm({ room, start, save }: { room: string; start: Start; save: (po
     app.note(text.polls.saved);
   };
   return (
-    <form class="form" onSubmit={submit}>
+    <form id="poll-form" class="form" onSubmit={submit}>
       <label class="field">
         <span>{text.polls.question}</span>
         <input
@@ -142,16 +142,16 @@ function PollForm({ room, start, save }: { room: string; start: Start; save: (po
         <input type="checkbox" role="switch" checked={live} onChange={(event) => change({ live: event.currentTarget.checked })} />
         <span>{text.polls.live}</span>
       </label>
-      <div class="actions start">
+      <Footer>
         {start && (
-          <button type="submit" class="primary" disabled={busy}>
+          <button type="submit" form="poll-form" class="primary" disabled={busy}>
             {text.polls.start}
           </button>
         )}
-        <button type="submit" name="later" class={start ? "plain" : "primary"} disabled={busy}>
+        <button type="submit" form="poll-form" name="later" class={start ? "plain" : "primary"} disabled={busy}>
           {text.polls.later}
         </button>
-      </div>
+      </Footer>
     </form>
   );
 }

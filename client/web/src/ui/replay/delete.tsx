@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { useCopyWithdrawal } from "../room/withdraw.tsx";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useBusy } from "../shared/hooks.ts";
 
 /** Deletion is something that a user can delete after a recorded room. */
@@ -41,7 +41,7 @@ export function DeleteSheet({ session, room, choices, deleted, close }: Props): 
     </>
   );
   return (
-    <Dialog title={text.replay.deleteTitle} close={close} footer={footer}>
+    <Dialog title={text.replay.deleteTitle} close={close}>
       <div class="choice deletions" role="radiogroup" aria-label={text.replay.deleteTitle}>
         {choices.map((each) => (
           <div key={each}>
@@ -61,6 +61,7 @@ export function DeleteSheet({ session, room, choices, deleted, close }: Props): 
         ))}
       </div>
       <p class="soft fine">{text.report.remains}</p>
+      <Footer>{footer}</Footer>
     </Dialog>
   );
 }

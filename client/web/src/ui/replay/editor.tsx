@@ -8,7 +8,7 @@ import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { RecoveryOffer } from "../settings/recovery.tsx";
 import { span, text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { Cross, Plus } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
 import { Keeping } from "./keeping.tsx";
@@ -136,14 +136,14 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
           {asking === "public" && <p>{unlisted ? text.replay.unlisted : text.replay.publishLead}</p>}
           {asking === "public" && <Keeping session={session} recorded={recorded} />}
           {review}
-          <div class="actions">
+          <Footer>
             <button type="button" class="plain" onClick={() => setAsking(null)}>
               {text.replay.cancel}
             </button>
             <button type="button" class="primary" onClick={() => save(asking)}>
               {asking === "public" ? text.replay.publishConfirm : text.replay.linkConfirm}
             </button>
-          </div>
+          </Footer>
         </Dialog>
       )}
     </section>

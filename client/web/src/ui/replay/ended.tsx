@@ -71,7 +71,7 @@ function Erase({ session }: { session: Session }): JSX.Element {
   const [busy, run] = useBusy();
   if (!asking) {
     return (
-      <button type="button" class="plain danger-words" onClick={() => setAsking(true)}>
+      <button type="button" class="plain" onClick={() => setAsking(true)}>
         {text.gone.erase}
       </button>
     );

@@ -8,7 +8,7 @@ import type { Session } from "../../client/room/session.ts";
 import "../../style/replay-edit.css";
 import { span, text } from "../../text/text.ts";
 import { descriptionMax, titleMax } from "../host/details.tsx";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useDraft } from "../shared/draft.ts";
 import { Again, Pencil } from "../shared/icons.tsx";
 import { Book } from "../shared/menu-icons.tsx";
@@ -78,7 +78,7 @@ export function DetailsSheet({ view, editor, close }: { view: View; editor: Edit
     </button>
   );
   return (
-    <Dialog title={text.replay.details} close={close} footer={footer}>
+    <Dialog title={text.replay.details} close={close}>
       <form id={form} class="replay-details" onSubmit={(event) => void save(event)}>
         <label class="field">
           <span>{text.replay.title}</span>
@@ -102,6 +102,7 @@ export function DetailsSheet({ view, editor, close }: { view: View; editor: Edit
         </label>
         {view.series && <p class="soft fine">{text.replay.detailsLead}</p>}
       </form>
+      <Footer>{footer}</Footer>
     </Dialog>
   );
 }

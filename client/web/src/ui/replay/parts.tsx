@@ -8,6 +8,7 @@ import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { Dome } from "../shared/dome.tsx";
 import { addressOf } from "../room/pins.tsx";
 import type { Playback } from "./playback.ts";
+import { busyMin } from "../room/stage.tsx";
 
 /** A pin and its position in the recording. */
 type PlacedPin = Pin & { from: number };
@@ -34,7 +35,7 @@ export function ReplayStage({ view, recorded, playback, pins }: Props & { pins: 
   };
   if (speakers.length === 0 && pins.length === 0) return null;
   return (
-    <section class="stage" aria-label={text.replay.speakers} data-playing={playing}>
+    <section class={speakers.length >= busyMin ? "stage busy" : "stage"} aria-label={text.replay.speakers} data-playing={playing}>
       <Dome lit={playing && speaking.length > 0} />
       <ul class="people">
         {speakers.map((speaker) => {

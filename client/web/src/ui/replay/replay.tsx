@@ -95,7 +95,7 @@ export function Replay({ session, view, owns, speaks, deleted, children }: Props
       {mode === "manage" && (
         <ManageSheet {...{ session, view, editor, open }} recorded={owns ? recorded : null}>
           {owns || erases ? (
-            <button type="button" class="plain danger-words" onClick={() => open("delete")}>
+            <button type="button" class="plain" onClick={() => open("delete")}>
               {text.replay.delete}
             </button>
           ) : (

@@ -9,7 +9,7 @@ import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/transcript.css";
 import { language, locale, text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useApp, useBusy } from "../shared/hooks.ts";
 import type { Playback } from "./playback.ts";
 import { type Row, TranscriptLines } from "./transcript-lines.tsx";
@@ -182,7 +182,7 @@ function LineEditor({ session, row, lang, saved, close }: { session: Session; ro
   };
   return (
     <Dialog title={text.transcript.editTitle} close={close}>
-      <form class="transcript-editor" onSubmit={submit}>
+      <form id="transcript-form" class="transcript-editor" onSubmit={submit}>
         <label class="field">
           <span>{text.transcript.line}</span>
           <textarea
@@ -196,14 +196,14 @@ function LineEditor({ session, row, lang, saved, close }: { session: Session; ro
           />
         </label>
         <p class="soft fine">{text.transcript.editLead}</p>
-        <div class="actions">
+        <Footer>
           <button type="button" class="plain danger-words" disabled={busy} onClick={() => send("DELETE")}>
             {text.transcript.remove}
           </button>
-          <button type="submit" class="primary" disabled={busy || draft.trim() === ""}>
+          <button type="submit" form="transcript-form" class="primary" disabled={busy || draft.trim() === ""}>
             {text.transcript.save}
           </button>
-        </div>
+        </Footer>
       </form>
     </Dialog>
   );

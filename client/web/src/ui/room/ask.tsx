@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useDraft } from "../shared/draft.ts";
 import { useBusy } from "../shared/hooks.ts";
 import { Hand } from "../shared/icons.tsx";
@@ -22,17 +22,17 @@ export function AskSheet({ session, view, open }: StatusProps): JSX.Element {
   };
   return (
     <Dialog title={text.room.ask} close={() => open(null)}>
-      <form class="form" onSubmit={submit}>
+      <form id="ask-form" class="form" onSubmit={submit}>
         <label class="field">
           <span>{text.room.askNote}</span>
           <input maxLength={280} autocomplete="off" value={note} onInput={(event) => change({ note: event.currentTarget.value })} />
         </label>
-        <div class="actions">
-          <button type="submit" class="primary" disabled={busy}>
+        <Footer>
+          <button type="submit" form="ask-form" class="primary" disabled={busy}>
             <Hand />
             {text.room.ask}
           </button>
-        </div>
+        </Footer>
       </form>
     </Dialog>
   );

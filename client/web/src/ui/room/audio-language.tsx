@@ -7,7 +7,7 @@ import "../../style/interpretation.css";
 import { bothNames, localName } from "../../text/language-name.ts";
 import { text } from "../../text/text.ts";
 import { BotTag } from "../shared/avatar.tsx";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useStore } from "../shared/hooks.ts";
 import type { Sheet } from "./menu.tsx";
 
@@ -41,7 +41,7 @@ export function LanguageSheet({ session, view, open }: { session: Session; view:
         ))}
       </div>
       <p class="soft fine">{say.audioLead}</p>
-      <div class="actions">
+      <Footer>
         {moderates(session.role) && (
           <button type="button" class="plain" onClick={() => open({ is: "interpretation" })}>
             {say.manage}
@@ -50,7 +50,7 @@ export function LanguageSheet({ session, view, open }: { session: Session; view:
         <button type="button" class="primary" onClick={() => open(null)}>
           {text.mic.done}
         </button>
-      </div>
+      </Footer>
     </Dialog>
   );
 }

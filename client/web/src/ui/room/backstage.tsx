@@ -147,7 +147,7 @@ function Start({ session, view }: { session: Session; view: View }): JSX.Element
 
 function Leave({ session }: { session: Session }): JSX.Element {
   return (
-    <button type="button" class="round quiet danger-words" aria-label={text.room.leave} title={text.room.leave} onClick={() => session.leave()}>
+    <button type="button" class="round quiet" aria-label={text.room.leave} title={text.room.leave} onClick={() => session.leave()}>
       <Door />
     </button>
   );

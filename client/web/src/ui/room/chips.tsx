@@ -14,6 +14,7 @@ import { recordingTitle } from "./recording.tsx";
 import type { StatusProps } from "./status.tsx";
 import { Chip } from "./status.tsx";
 
+export { Turn } from "./turns.tsx";
 export { Consent, Unsent } from "./recording.tsx";
 
 const Robot = icon(

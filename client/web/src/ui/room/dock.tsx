@@ -1,17 +1,17 @@
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { grantOf } from "../../client/core/api.ts";
 import { assignment } from "../../client/core/interpretation.ts";
 import type { View } from "../../client/core/view.ts";
-import { asking, mayAsk, mayReact, moderates, onStage, place } from "../../client/core/view.ts";
+import { mayAsk, mayReact, onStage, place } from "../../client/core/view.ts";
 import { hasWebRTC, playsLive } from "../../client/media/platform.ts";
 import type { Session } from "../../client/room/session.ts";
-import { count, text } from "../../text/text.ts";
+import { text } from "../../text/text.ts";
 import { ActionButton } from "../shared/action-button.tsx";
 import { useBottomBar } from "../shared/bottom-bar.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useApp, useBusy, useLater, useStore } from "../shared/hooks.ts";
-import { Check, Cross, Door, Hand, HandDown, Play, Share, Smile, Waveform } from "../shared/icons.tsx";
+import { Check, Cross, Door, Hand, HandDown, Play, Smile, Waveform } from "../shared/icons.tsx";
 import { ifAbleToSpeak } from "./may-speak.ts";
 import type { Sheet } from "./menu.tsx";
 import { MicrophoneButton } from "./microphone.tsx";
@@ -19,22 +19,19 @@ import { Legal } from "../shared/legal.tsx";
 import { NameField, useName } from "../shared/name.tsx";
 import { Reactions } from "./reactions.tsx";
 import { Wait } from "../shared/wait.tsx";
+import { Notices } from "./notices.tsx";
 
 /** Dock is the bar at the thumb: what this person can do now, in one row. Whatever there is to say about it stands above the row. */
 export function Dock({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
   const { joined } = useStore(session.shown);
-  const recorded = useLater(view.recording?.on === true, () => import("./chips.tsx"));
   const bar = useBottomBar();
   const Controls = view.state === "scheduled" ? Scheduled : joined ? Inside : Join;
   return (
     <section ref={bar} class="dock" aria-label={text.room.dock}>
-      {recorded && <recorded.Consent session={session} view={view} />}
-      {recorded && <recorded.Unsent session={session} />}
+      <Notices session={session} view={view} open={open} />
       {view.captions && <Captions session={session} view={view} part="CaptionsPanel" />}
-      {view.handoffRequests && session.role === "host" && <HandoffRequests session={session} view={view} />}
       {joined && assignment(view, session.me) && <Interpreter session={session} view={view} />}
       {joined && onStage(session.role) && <Played session={session} />}
-      {joined && (onStage(session.role) || view.rotation) && <EvidenceNotice session={session} />}
       <Controls session={session} view={view} open={open} />
     </section>
   );
@@ -49,6 +46,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
   const waiting = place(view, session.me);
   const reacts = mayReact(view, session.role);
   const leave = () => {
+    if (session.role === "host") return open({ is: "leave" });
     session.leave();
     app.say(text.announce.left);
   };
@@ -56,9 +54,6 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
     <>
       <div class="dock-words">
         <Missed session={session} />
-        <Notice session={session} open={open} />
-        {moderates(session.role) && <Alerts session={session} view={view} open={open} />}
-        {moderates(session.role) && <ToQueue view={view} />}
         {inviter !== undefined && !assignment(view, session.me) && <p>{text.room.invited({ name: view.participants[inviter]?.name ?? inviter })}</p>}
         {inviter !== undefined && view.questions && !assignment(view, session.me) && <p class="soft">{text.questions.reveals}</p>}
         {inviter === undefined && waiting > 0 && (
@@ -89,46 +84,12 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
             <Smile />
           </button>
         )}
-        <button type="button" class="round quiet" aria-label={text.room.share} title={text.room.share} onClick={() => open({ is: "share" })}>
-          <Share />
-        </button>
-        <button type="button" class="round quiet danger-words" aria-label={text.room.leave} title={text.room.leave} onClick={session.role === "host" ? () => open({ is: "leave" }) : leave}>
+        <button type="button" class="round quiet" aria-label={text.room.leave} title={text.room.leave} onClick={leave}>
           <Door />
         </button>
       </div>
     </>
   );
-}
-
-/** Notice loads the host's warning about listeners who hear badly, or a listener's offer of a browser. */
-function Notice(props: { session: Session; open: (sheet: Sheet) => void }): JSX.Element | null {
-  const wanted = useStore(props.session.shown, (state) => !!state.hearing?.problem);
-  const sheets = useLater(wanted, () => import("./menu.tsx"));
-  return sheets && (moderates(props.session.role) ? <sheets.HearingWarning {...props} /> : <sheets.BrowserOffer {...props} />);
-}
-
-/** Alerts loads what a moderator must see at once. */
-function Alerts(props: Parameters<typeof Dock>[0]): JSX.Element | null {
-  const part = useLater(true, () => import("./menu.tsx"));
-  return part && <part.Alerts {...props} />;
-}
-
-/**
- * EvidenceNotice tells the user that a report keeps their audio, until they have unmuted once. In a room with turns, listeners see it
- * too, because a turn unmutes them without another tap.
- */
-function EvidenceNotice({ session }: { session: Session }): JSX.Element | null {
-  const app = useApp();
-  const keeps = useStore(app.state, ({ door }) => door?.reportAudio === true);
-  const muted = useStore(session.shown, (state) => state.selfMuted);
-  const speaks = onStage(session.role);
-  const [read, setRead] = useState(false);
-  useEffect(() => void (speaks && app.refreshDoor()), [speaks]);
-  useEffect(() => {
-    if (keeps && muted && !read) app.say(text.report.evidence);
-    return () => setRead((before) => before || (keeps && muted && !session.shown.value.selfMuted));
-  }, [keeps, muted]);
-  return keeps && !read ? <p class="soft fine evidence">{text.report.evidence}</p> : null;
 }
 
 /** Missed loads the controls for missed audio in advance, because they cannot load during an outage. */
@@ -159,12 +120,6 @@ export function Captions({ part, ...props }: { session: Session; view: View; par
 function Scheduled(props: Parameters<typeof Dock>[0]): JSX.Element | null {
   const part = useLater(true, () => import("./backstage.tsx"));
   return part && <part.ScheduledDock {...props} />;
-}
-
-/** HandoffRequests loads the prompt for another host's request to send their listeners here. */
-function HandoffRequests(props: { session: Session; view: View }): JSX.Element | null {
-  const part = useLater(true, () => import("../host/handoff.tsx"));
-  return part && <part.IncomingHandoff {...props} />;
 }
 
 /** Which version of a room's rules this visit has agreed to. */
@@ -242,12 +197,12 @@ function Rules({ rules, agree, close }: { rules: string; agree: () => void; clos
       <p class="about" dir="auto" tabIndex={0}>
         {rules}
       </p>
-      <div class="actions">
+      <Footer>
         <button type="button" class="primary" onClick={agree}>
           <Check />
           {text.room.rulesAgree}
         </button>
-      </div>
+      </Footer>
     </Dialog>
   );
 }
@@ -297,18 +252,4 @@ function Ask({ session, view, open }: Parameters<typeof Dock>[0]): JSX.Element {
   const closed = view.raid ?? view.policy?.requests === "closed";
   if (!mayAsk(view, session.me)) return <p class="dock-closed">{closed ? text.room.closed : text.room.invitedOnly}</p>;
   return <ActionButton icon={<Hand />} label={text.room.ask} disabled={busy} onClick={() => void run(() => ifAbleToSpeak(open, () => session.ask("")))} />;
-}
-
-/** ToQueue is a link in the dock that scrolls to the queue, which the stage can push out of view. */
-function ToQueue({ view }: { view: View }): JSX.Element | null {
-  const hands = asking(view);
-  const n = hands + Object.values(view.pins).filter((pin) => !pin.approved).length;
-  if (n === 0) return null;
-  return (
-    <button type="button" class="link to-queue" onClick={() => document.querySelector(".queue h2")?.scrollIntoView({ block: "center" })}>
-      <Hand />
-      {hands > 0 ? text.queue.title : text.pins.proposed}
-      <span class="count">{count(hands || n)}</span>
-    </button>
-  );
 }

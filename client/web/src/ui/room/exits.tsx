@@ -2,24 +2,21 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { assignment } from "../../client/core/interpretation.ts";
 import { onStage } from "../../client/core/view.ts";
-import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { Handoff, isHandingOff } from "../host/handoff.tsx";
 import { useBusy, useStore } from "../shared/hooks.ts";
 import { Steps, Stop } from "../shared/icons.tsx";
 import { stepDown } from "./step-down.ts";
+import { Dialog, Footer } from "../shared/dialog.tsx";
+import type { StatusProps } from "./status.tsx";
 
-/**
- * Exits holds the actions that must not be triggered by accident: leaving the stage and, for the host, ending the room.
- */
-export function Exits({ session, close }: { session: Session; close: () => void }): JSX.Element | null {
-  const { joined, view } = useStore(session.shown);
-  const [ending, setEnding] = useState(isHandingOff(session));
-  const [sending, setSending] = useState(false);
+/** Exits holds the actions that must not be triggered by accident: leaving the stage and, for the host, ending the room. */
+export function Exits({ session, view, open }: StatusProps): JSX.Element | null {
+  const { joined } = useStore(session.shown);
   const [busy, run] = useBusy();
-  const act = (work: () => Promise<void>) => void run(work).then((done) => done && close());
+  const act = (work: () => Promise<void>) => void run(work).then((done) => done && open(null));
   if (!joined) return null;
-  const owner = view?.standIn?.for;
+  const owner = view.standIn?.for;
   const reclaim = owner !== undefined && owner === session.me && (
     <button type="button" class="plain" disabled={busy} onClick={() => act(() => session.api.setRole(owner, "host"))}>
       {text.host.reclaim}
@@ -37,36 +34,40 @@ export function Exits({ session, close }: { session: Session; close: () => void 
       </div>
     );
   }
-  if (view?.state !== "live") return null; // a scheduled room is cancelled, not ended
+  if (view.state !== "live") return null; // a scheduled room is cancelled, not ended
+  return (
+    <div class="stack">
+      <button type="button" class="plain end-room" onClick={() => open({ is: "end" })}>
+        <Stop />
+        {text.room.end}
+      </button>
+    </div>
+  );
+}
+
+/** EndSheet confirms the end of the room, and offers to send its listeners to another. */
+export function EndSheet({ session, view, open }: StatusProps): JSX.Element {
+  const [sending, setSending] = useState(isHandingOff(session));
+  const [busy, run] = useBusy();
+  const close = () => open(null);
   if (sending) return <Handoff session={session} room={view.id} close={close} />;
-  if (!ending) {
-    return (
-      <div class="stack">
-        <button type="button" class="plain danger-words" onClick={() => setEnding(true)}>
-          <Stop />
-          {text.room.end}
-        </button>
-      </div>
-    );
-  }
   const { recording, locked, visibility } = view;
   const sharesRecording = recording && !recording.access && (recording.owner ?? view.host) === session.me && !locked && visibility !== "private";
   return (
-    <section class="danger-zone" aria-labelledby="ending">
-      <h3 id="ending">{text.room.endTitle}</h3>
-      <p class="soft">{text.room.endLead}</p>
+    <Dialog title={text.room.endTitle} close={close}>
+      <p>{text.room.endLead}</p>
       {sharesRecording && <p class="soft">{text.recording.afterEnd}</p>}
       <button type="button" class="plain" onClick={() => setSending(true)}>
         {text.handoff.send}
       </button>
-      <div class="actions">
+      <Footer>
         <button type="button" class="plain" onClick={close}>
           {text.room.keep}
         </button>
-        <button type="button" class="danger" disabled={busy} onClick={() => act(() => session.api.end())}>
+        <button type="button" class="danger" disabled={busy} onClick={() => void run(() => session.api.end())}>
           {text.room.endConfirm}
         </button>
-      </div>
-    </section>
+      </Footer>
+    </Dialog>
   );
 }

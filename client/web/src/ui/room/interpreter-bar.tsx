@@ -6,7 +6,7 @@ import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { localName } from "../../text/language-name.ts";
 import { text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useBusy } from "../shared/hooks.ts";
 import { stepDown } from "./step-down.ts";
 
@@ -48,12 +48,12 @@ export function InterpreterBar({ session, view }: { session: Session; view: View
       {stopping && (
         <Dialog title={say.stop} close={() => setStopping(false)}>
           <p>{say.stopLead}</p>
-          <div class="actions">
+          <Footer>
             <button type="button" class="plain" onClick={() => setStopping(false)}>
               {text.create.cancel}
             </button>
             {action(say.stop, () => stepDown(session))}
-          </div>
+          </Footer>
         </Dialog>
       )}
     </>

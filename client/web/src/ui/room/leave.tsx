@@ -1,15 +1,15 @@
 import type { JSX } from "preact";
 import { assignment } from "../../client/core/interpretation.ts";
-import type { View } from "../../client/core/view.ts";
-import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { Exits } from "./exits.tsx";
 import { useApp } from "../shared/hooks.ts";
 import { Door } from "../shared/icons.tsx";
+import type { StatusProps } from "./status.tsx";
 
 /** LeaveSheet asks the host whether to leave the room running or to end it. */
-export function LeaveSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
+export function LeaveSheet({ session, view, open }: StatusProps): JSX.Element {
+  const close = () => open(null);
   const app = useApp();
   const alone = Object.entries(view.participants).every(([user, { away }]) => user === view.host || away || assignment(view, user));
   const leave = () => {
@@ -21,18 +21,17 @@ export function LeaveSheet({ session, view, close }: { session: Session; view: V
   return (
     <Dialog title={text.leave.title} close={close}>
       <p>{alone ? text.leave.alone : text.leave.others}</p>
-      <div class="stack">
+      <Exits session={session} view={view} open={open} />
+      <Footer>
         <button type="button" class="plain" onClick={leave}>
           <Door />
           {text.leave.confirm}
         </button>
-      </div>
-      <Exits session={session} close={close} />
-      <div class="actions">
+
         <button type="button" class="primary" onClick={close}>
           {text.leave.stay}
         </button>
-      </div>
+      </Footer>
     </Dialog>
   );
 }

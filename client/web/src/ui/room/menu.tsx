@@ -9,8 +9,8 @@ import { LanguageSheet } from "./audio-language.tsx";
 import { BansSheet } from "../host/bans.tsx";
 import { CaptionsSheet } from "../host/captions-setup.tsx";
 import { EditSheet } from "../host/edit.tsx";
-import { Dialog, GoBack } from "../shared/dialog.tsx";
-import { Exits } from "./exits.tsx";
+import { Dialog, Footer, GoBack } from "../shared/dialog.tsx";
+import { EndSheet, Exits } from "./exits.tsx";
 import { useLater, useStore } from "../shared/hooks.ts";
 import { Flag, Hand, Pencil } from "../shared/icons.tsx";
 import { InterpretationSheet } from "../host/interpretation-setup.tsx";
@@ -32,7 +32,7 @@ import { CatchUpSetting } from "../settings/catch-up-setting.tsx";
 import { OtherBrowser } from "./other-browser.tsx";
 import { TurnsSheet } from "../host/turns-sheet.tsx";
 import { HostMenu, Moderation, RoomSettings } from "../host/menu.tsx";
-import { MenuItem } from "../shared/menu-item.tsx";
+import { MenuItem, MoreOptions } from "../shared/menu-item.tsx";
 import { QuestionSheets } from "../questions/entry.tsx";
 import { BotsSheet } from "./bots.tsx";
 import { RecordingSheet } from "./recording.tsx";
@@ -40,7 +40,8 @@ import type { StatusProps } from "./status.tsx";
 import type { SpeakerSheetProps } from "./speaker-tools.tsx";
 
 // These parts load with the sheets, because chunks of their own would split the first load further.
-export { Alerts } from "../host/alerts.tsx";
+export { SpeakerAdvice } from "./speaker-advice.tsx";
+export { LoudAlert, RaidNotice, ToQueue } from "../host/alerts.tsx";
 export { HearingWarning } from "./hearing.tsx";
 export { InterpreterBar } from "./interpreter-bar.tsx";
 export { Invite } from "../host/invite.tsx";
@@ -53,7 +54,7 @@ export type Sheet = Kind & { from?: Sheet };
 type Kind =
   | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "leave" | "captions" | "language" | "interpretation" }
   | { is: "recording" | "recognizer" | "bots" | "locked" | "mode" | "room-settings" | "moderation" | "own-settings" | "questions" | "poll" }
-  | { is: "sound-check" | "play" | "cant-hear" | "schedule" | "raid" }
+  | { is: "sound-check" | "play" | "cant-hear" | "schedule" | "raid" | "end" }
   | { is: "other-browser"; listening?: true }
   | { is: "person"; person: Chosen }
   | { is: "report"; person: Chosen | null };
@@ -139,7 +140,9 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
     case "interpretation":
       return <InterpretationSheet session={session} view={view} close={close} />;
     case "leave":
-      return <LeaveSheet session={session} view={view} close={close} />;
+      return <LeaveSheet {...props} />;
+    case "end":
+      return <EndSheet {...props} />;
     case "host":
       return <NewHost standsIn={view.standIn !== undefined} close={close} />;
     case "microphone":
@@ -175,43 +178,59 @@ function Menu(props: StatusProps): JSX.Element {
   }
   const item = (icon: JSX.Element, label: string, sheet: Sheet) => <MenuItem icon={icon} label={label} onClick={() => open(sheet)} />;
   const asks = joined && view.state === "live" && !onStage(session.role) && mayAsk(view, session.me) && place(view, session.me) === 0;
+  const known = session.me !== undefined;
+  const plans = view.state === "scheduled" && moderates(session.role);
+  const usual = (
+    <>
+      <div class="stack">
+        {asks && item(<Hand />, text.room.askWithNote, { is: "ask" })}
+        {joined && session.role === "speaker" && item(<Link />, text.pins.propose, { is: "pin" })}
+        {joined && item(<Question />, text.help.title, { is: "cant-hear" })}
+        {known && item(<People />, text.people.title, { is: "people" })}
+        {known && session.role !== "host" && item(<Flag />, text.report.room, { is: "report", person: null })}
+      </div>
+      <SaveData session={session} />
+      <LanguageChoice />
+    </>
+  );
   return (
     <Dialog title={view.title} close={close}>
-      {view.state === "scheduled" && moderates(session.role) && (
-        <section class="stack" aria-labelledby="planned">
-          <h3 id="planned">{text.host.title}</h3>
+      {plans && (
+        <div class="stack">
           {item(<Pencil />, text.host.edit, { is: "edit" })}
           {item(<Question />, text.questions.setUp, { is: "questions" })}
-          {item(<Subtitles />, text.captions.setUp, { is: "captions" })}
-          {item(<Globe />, text.interpretation.title, { is: "interpretation" })}
-        </section>
+        </div>
       )}
-      {view.state === "scheduled" && session.role === "host" && <Planning {...props} />}
-      <Exits session={session} close={close} />
-      <OwnSettings {...props}>
-        {asks && item(<Hand />, text.room.askWithNote, { is: "ask" })}
-        {session.me !== undefined && item(<People />, text.people.title, { is: "people" })}
-        {view.rules && item(<Book />, text.room.rules, { is: "rules" })}
-        {joined && session.role === "speaker" && item(<Link />, text.pins.propose, { is: "pin" })}
-        {view.state === "live" && onStage(session.role) && item(<Bars />, text.host.talk, { is: "talk" })}
-      </OwnSettings>
+      {plans && session.role === "host" && <Planning {...props} />}
+      <Exits {...props} />
+      {!plans && usual}
+      <MoreOptions>
+        <div class="stack">
+          {plans && item(<Subtitles />, text.captions.setUp, { is: "captions" })}
+          {plans && item(<Globe />, text.interpretation.title, { is: "interpretation" })}
+          {view.rules && item(<Book />, text.room.rules, { is: "rules" })}
+          {view.state === "live" && onStage(session.role) && item(<Bars />, text.host.talk, { is: "talk" })}
+          {known && item(<Person />, text.profile.title, { is: "profile" })}
+        </div>
+        {plans && usual}
+        <CatchUpSetting session={session} />
+      </MoreOptions>
+      <Legal />
     </Dialog>
   );
 }
 
-/** OwnSettings has the items that concern only this user, after the given ones. */
-function OwnSettings({ session, open, children }: StatusProps & { children?: ComponentChildren }): JSX.Element {
+/** OwnSettings is the group of a moderator's menu that concerns only this user. */
+function OwnSettings({ session, open }: StatusProps): JSX.Element {
   const joined = useStore(session.shown, (state) => state.joined);
   const known = session.me !== undefined;
   return (
     <>
       <div class="stack">
         {joined && <MenuItem icon={<Question />} label={text.help.title} onClick={() => open({ is: "cant-hear" })} />}
-        {children}
         {known && <MenuItem icon={<Person />} label={text.profile.title} onClick={() => open({ is: "profile" })} />}
         {known && session.role !== "host" && <MenuItem icon={<Flag />} label={text.report.room} onClick={() => open({ is: "report", person: null })} />}
       </div>
-      <SaveData session={session} />
       <CatchUpSetting session={session} />
       <LanguageChoice />
       <Legal />
@@ -245,11 +264,11 @@ function NewHost({ standsIn, close }: { standsIn: boolean; close: () => void }):
       <p>{text.host.youLead}</p>
       {standsIn && <p>{text.host.youStandIn}</p>}
       <p class="soft">{text.host.youPass({ action: text.person.handOver })}</p>
-      <div class="actions">
+      <Footer>
         <button type="button" class="primary" onClick={close}>
           {text.mic.done}
         </button>
-      </div>
+      </Footer>
     </Dialog>
   );
 }

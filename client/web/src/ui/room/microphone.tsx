@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import { Store } from "../../client/core/store.ts";
 import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
@@ -15,6 +16,11 @@ import { isOpen } from "../../client/core/voice.ts";
 import { voiceOf } from "../../client/room/session-state.ts";
 import { attempts } from "../../client/core/line.ts";
 import { voiceWords } from "./voice-words.ts";
+
+const noNotice = { fault: "", state: "", talking: false };
+
+/** microphoneNotice holds a fault that needs the user now, the reason why they are muted, and whether they are talking while muted. */
+export const microphoneNotice = new Store(noNotice);
 
 /** MicrophoneButton turns the microphone on, and then unmutes and mutes it. For a host who has just started the room, turning it on also unmutes. */
 export function MicrophoneButton({ session, view, open: openSheet }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
@@ -69,18 +75,19 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
   }, [status, voice, usable, push]);
   const configure = () => openSheet({ is: "microphone" });
   const undecided = useUndecided(session, view);
-  const hint =
+  const reason =
     silenced ? text.moderation.youSilenced
     : state.elsewhere ? text.room.elsewhere
     : state.interrupted ? text.room.interrupted
     : state.wasAway ? text.room.wasAway
-    : connected && muted && state.mutedHint ? text.room.mutedHint
-    : words.warning;
+    : "";
+  useLayoutEffect(() => microphoneNotice.set({ fault: reason ? "" : words.warning, state: reason, talking: connected && muted && state.mutedHint }));
+  useLayoutEffect(() => () => microphoneNotice.set(noNotice), []);
 
   return (
     <>
       <ActionButton
-        class={muted ? "mic-button shut" : "mic-button open"}
+        class={muted ? "mic-button shut" : `mic-button open ${voice}`}
         icon={
           <>
             <Level session={session} />
@@ -100,7 +107,6 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
       <button type="button" class="round quiet" aria-label={text.room.micSettings} title={text.room.micSettings} onClick={configure}>
         <Sliders />
       </button>
-      {hint !== "" && <p class="mic-hint">{hint}</p>}
     </>
   );
 }
@@ -168,5 +174,5 @@ function useKeys(on: boolean, hold: ((held: boolean) => void) | undefined, toggl
 /** Level is the meter behind the button; it has its own store, so that the room is not drawn again for it. */
 function Level({ session }: { session: Session }): JSX.Element {
   const { level } = useStore(session.level);
-  return <span class="mic-level" style={{ transform: `scale(${(1 + level * 0.55).toFixed(2)})`, opacity: level > 0.05 ? 1 : 0 }} />;
+  return <span class="mic-level" style={{ transform: `scale(${(1 + level * 0.35).toFixed(2)})`, opacity: level > 0.05 ? 1 : 0 }} />;
 }

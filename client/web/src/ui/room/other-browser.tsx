@@ -16,6 +16,7 @@ import { useApp, useCopy } from "../shared/hooks.ts";
 import { Copy, Cross } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
 import type { Sheet } from "./menu.tsx";
+import { Footer } from "../shared/dialog.tsx";
 
 /** linkFor returns a link that opens a room in another browser, and whether it also carries the user's identity. */
 async function linkFor(app: App, origin: string, room: string): Promise<{ url: string; personal: boolean }> {
@@ -49,12 +50,12 @@ export function OtherBrowser({ view, listening }: { view: View; listening: boole
         <input readOnly dir="ltr" value={link?.url ?? text.hostPage.loading} onFocus={(event) => event.currentTarget.select()} />
         {link?.personal && <small class="soft">{text.browser.personal}</small>}
       </label>
-      <div class="actions">
+      <Footer>
         <button type="button" class="primary" disabled={!link} onClick={() => link && void copy(link.url)}>
           <Copy />
           {text.share.copy}
         </button>
-      </div>
+      </Footer>
     </>
   );
 }

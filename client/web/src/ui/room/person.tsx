@@ -1,5 +1,5 @@
-import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import type { ComponentChildren, JSX } from "preact";
+import { useEffect, useId, useState } from "preact/hooks";
 import type { Role, View } from "../../client/core/view.ts";
 import { moderates, onStage, outranks, roleOf } from "../../client/core/view.ts";
 import { setsVolume } from "../../client/media/platform.ts";
@@ -7,17 +7,18 @@ import { following } from "../../client/room/following.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { Marks } from "../host/marks.tsx";
-import { reasonMax, Sanctions } from "../host/sanctions.tsx";
+import { reasonMax, Removal, Silence } from "../host/sanctions.tsx";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { Bio } from "../shared/bio.tsx";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { FollowButton } from "../shared/follow.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { HostLink, useHostPage } from "../shared/host-link.tsx";
-import { Flag, MicOff } from "../shared/icons.tsx";
+import { Check, Door, Flag, Mic, MicOff, Steps } from "../shared/icons.tsx";
 import { SavedSwitch } from "../shared/saved-switch.tsx";
 import { interpreterLabel } from "./people.tsx";
 import { lastingRole } from "../shared/ownership.ts";
+import { MenuItem, MoreOptions } from "../shared/menu-item.tsx";
 
 /** Who the sheet is about. */
 export interface Chosen {
@@ -42,14 +43,29 @@ export function PersonSheet({ session, view, person, report, close }: { session:
   const request = view.requests[person.user];
   const listed = view.participants[person.user] ?? request;
   const commands = joined && !self && moderates(session.role) && outranks(session.role, role);
-  const sanctions = commands && <Sanctions session={session} view={view} person={person} removable={mayDemote(session, view, person.user)} close={close} />;
+  const [removal, setRemoval] = useState<"remove" | "ban" | null>(null);
   const exempt = view.participants[person.user]?.exempt === true || view.exempted?.includes(person.user) === true;
   const follow = role === "host" || followed || (onStage(role) && !bot);
+  const title = <bdi translate={false}>{person.name}</bdi>;
+  if (commands && removal) {
+    return (
+      <Dialog title={title} close={close}>
+        <Removal session={session} person={person} bans={removal === "ban"} close={close} />
+      </Dialog>
+    );
+  }
+  const props = { session, view, person, role, close, remove: setRemoval };
+  const reporting = !self && session.me !== undefined && <MenuItem icon={<Flag />} label={text.person.report} onClick={report} />;
+  const personal = (
+    <>
+      {follow && <FollowButton host={person.user} name={person.name} speaker={role !== "host"} />}
+      {joined && !self && onStage(role) && setsVolume() && <Loudness session={session} user={person.user} />}
+    </>
+  );
   return (
-    <Dialog title={<bdi translate={false}>{person.name}</bdi>} close={close}>
-      {onStage(role) && sanctions}
+    <Dialog title={title} close={close}>
       <div class="sheet-person">
-        <Avatar user={person.user} name={person.name} size="large" picture={listed?.avatar} />
+        <Avatar user={person.user} name={person.name} {...(!commands && { size: "large" })} picture={listed?.avatar} />
         <div>
           <p class="soft">
             <span class={moderates(role) ? "role-badge" : undefined}>{interpreterLabel(view, person.user) || text.roles[role]}</span>
@@ -69,8 +85,12 @@ export function PersonSheet({ session, view, person, report, close }: { session:
           {linked && role === "host" && <HostLink user={person.user}>{text.hostPage.view}</HostLink>}
         </div>
       </div>
-      {commands && <Commands session={session} view={view} person={person} role={role} close={close} />}
-      {!onStage(role) && sanctions}
+      {commands && (
+        <div class="host-actions">
+          <UsualCommands {...props} />
+          {reporting}
+        </div>
+      )}
       {commands && !moderates(role) && view.policy?.loudnessCeiling !== "off" && (exempt || lastingRole(session) !== "speaker") && (
         <SavedSwitch
           label={text.moderation.exempt}
@@ -79,15 +99,16 @@ export function PersonSheet({ session, view, person, report, close }: { session:
           save={(on) => session.api.send(on ? "PUT" : "DELETE", `/participants/${encodeURIComponent(person.user)}/exemption`)}
         />
       )}
-      {follow && <FollowButton host={person.user} name={person.name} speaker={role !== "host"} />}
-      {joined && !self && onStage(role) && setsVolume() && <Loudness session={session} user={person.user} />}
-      {!self && session.me !== undefined && (
-        <div class="stack">
-          <button type="button" class="plain" onClick={report}>
-            <Flag />
-            {text.person.report}
-          </button>
-        </div>
+      {commands ? (
+        <MoreOptions>
+          <OtherCommands {...props} />
+          {personal}
+        </MoreOptions>
+      ) : (
+        <>
+          {personal}
+          <div class="stack">{reporting}</div>
+        </>
       )}
     </Dialog>
   );
@@ -119,36 +140,63 @@ function Loudness({ session, user }: { session: Session; user: string }): JSX.El
   );
 }
 
-/** Commands are a host's and a co-host's, for somebody of a lower role. */
-function Commands({ session, view, person, role, close }: { session: Session; view: View; person: Chosen; role: Role; close: () => void }): JSX.Element {
-  const { user } = person;
+interface CommandProps {
+  session: Session;
+  view: View;
+  person: Chosen;
+  role: Role;
+  remove: (kind: "remove" | "ban") => void;
+  close: () => void;
+}
+
+/** useCommand returns a function that renders a button, which runs a command and closes the sheet. */
+function useCommand(close: () => void): (icon: JSX.Element | null, label: string, work: () => Promise<unknown>, disabled?: boolean) => JSX.Element {
   const [busy, run] = useBusy();
-  const act = (work: () => Promise<unknown>) => void run(work).then((done) => done && close());
-  const button = (label: string, work: () => Promise<unknown>, disabled = false) => (
-    <button type="button" class="plain" disabled={busy || disabled} onClick={() => act(work)}>
-      {label}
-    </button>
+  return (icon, label, work, disabled = false) => (
+    <MenuItem icon={icon} label={label} disabled={busy || disabled} onClick={() => void run(work).then((done) => done && close())} />
   );
+}
+
+/** UsualCommands are a moderator's frequent and urgent actions on a user with a lower role. */
+function UsualCommands({ session, view, person, remove, close }: CommandProps): JSX.Element {
+  const { user, name } = person;
+  const button = useCommand(close);
+  const speaker = view.participants[user];
+  const demotes = mayDemote(session, view, user);
+  return (
+    <>
+      {speaker ? (
+        <>
+          {button(<MicOff />, text.person.mute, () => session.api.mute(user), speaker.muted)}
+          {demotes && button(<Steps />, text.person.toListeners, () => session.api.setRole(user, "listener"))}
+          <Silence session={session} person={person} silenced={speaker.silenced === true} close={close} />
+        </>
+      ) : (
+        <div class="stack">
+          {view.requests[user]
+            ? button(<Check />, text.queue.approve({ name }), () => session.api.approve(user))
+            : button(<Mic />, text.person.invite, () => session.api.invite(user), view.invitations[user] !== undefined)}
+        </div>
+      )}
+      {demotes && <MenuItem icon={<Door />} label={text.person.remove} onClick={() => remove("remove")} />}
+    </>
+  );
+}
+
+/** OtherCommands are a moderator's remaining actions. */
+function OtherCommands({ session, view, person, role, remove, close }: CommandProps): JSX.Element {
+  const { user } = person;
+  const button = useCommand(close);
   const host = lastingRole(session) === "host";
   const demotes = mayDemote(session, view, user);
   return (
     <div class="stack">
-      {onStage(role) && (
-        <>
-          <button type="button" class="plain" disabled={busy || view.participants[user]?.muted !== false} onClick={() => act(() => session.api.mute(user))}>
-            <MicOff />
-            {text.person.mute}
-          </button>
-          {view.participants[user]?.muted === false && <Because label={text.person.muteWhy} act={(reason) => session.api.mute(user, reason)} close={close} />}
-          {demotes && button(text.person.toListeners, () => session.api.setRole(user, "listener"))}
-          {host && role === "speaker" && <Promote session={session} person={person} role="cohost" close={close} />}
-          {host && role === "cohost" && button(text.person.toSpeaker, () => session.api.setRole(user, "speaker"))}
-          {session.role === "host" && <Promote session={session} person={person} role="host" close={close} />}
-        </>
-      )}
-      {!onStage(role) && view.requests[user] && button(text.queue.approve({ name: person.name }), () => session.api.approve(user))}
+      {host && role === "speaker" && <Promote session={session} person={person} role="cohost" close={close} />}
+      {host && role === "cohost" && button(null, text.person.toSpeaker, () => session.api.setRole(user, "speaker"))}
+      {session.role === "host" && onStage(role) && <Promote session={session} person={person} role="host" close={close} />}
+      {demotes && <MenuItem icon={null} label={text.moderation.ban} onClick={() => remove("ban")} />}
+      {view.participants[user]?.muted === false && <Because label={text.person.muteWhy} act={(reason) => session.api.mute(user, reason)} close={close} />}
       {!onStage(role) && view.requests[user] && <Because label={text.person.denyWhy} act={(reason) => session.api.deny(user, reason)} close={close} />}
-      {!onStage(role) && !view.requests[user] && button(text.person.invite, () => session.api.invite(user), view.invitations[user] !== undefined)}
       {demotes && <Warn session={session} person={person} close={close} />}
     </div>
   );
@@ -170,54 +218,45 @@ function Promote({ session, person, role, close }: { session: Session; person: C
   );
 }
 
-/** Because does something to somebody and says why: to them, to hosts and in the record. */
-function Because({ label, act, close }: { label: string; act: (reason: string) => Promise<unknown>; close: () => void }): JSX.Element {
+/** Because asks for a reason, and runs a command with it. children are further fields. */
+function Because(props: { label: string; act: (reason: string) => Promise<unknown>; close: () => void; children?: ComponentChildren }): JSX.Element {
   const [reason, setReason] = useState("");
+  const [expanded, setExpanded] = useState(false);
   const [busy, run] = useBusy();
+  const form = useId();
   const submit = (event: Event) => {
     event.preventDefault();
-    void run(() => act(reason.trim())).then((done) => done && close());
+    void run(() => props.act(reason.trim())).then((done) => done && props.close());
   };
   return (
-    <details class="fold">
-      <summary>{label}</summary>
-      <form class="form" onSubmit={submit}>
+    <details class="fold" onToggle={(event) => setExpanded(event.currentTarget.open)}>
+      <summary>{props.label}</summary>
+      <form id={form} class="form" onSubmit={submit}>
         <label class="field">
           <span>{text.person.warnReason}</span>
           <input required maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
         </label>
-        <button type="submit" class="plain" disabled={busy}>
-          {label}
-        </button>
+        {props.children}
       </form>
+      {expanded && (
+        <Footer>
+          <button type="submit" form={form} class="primary" disabled={busy}>
+            {props.label}
+          </button>
+        </Footer>
+      )}
     </details>
   );
 }
 
 function Warn({ session, person, close }: { session: Session; person: Chosen; close: () => void }): JSX.Element {
-  const [reason, setReason] = useState("");
   const [everybody, setEverybody] = useState(false);
-  const [busy, run] = useBusy();
-  const submit = (event: Event) => {
-    event.preventDefault();
-    void run(() => session.api.warn(person, reason.trim(), everybody)).then((done) => done && close());
-  };
   return (
-    <details class="fold">
-      <summary>{text.person.warn}</summary>
-      <form class="form" onSubmit={submit}>
-        <label class="field">
-          <span>{text.person.warnReason}</span>
-          <input required maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
-        </label>
-        <label class="check">
-          <input type="checkbox" checked={everybody} onChange={(event) => setEverybody(event.currentTarget.checked)} />
-          <span>{text.person.warnPublic}</span>
-        </label>
-        <button type="submit" class="plain" disabled={busy}>
-          {text.person.warn}
-        </button>
-      </form>
-    </details>
+    <Because label={text.person.warn} act={(reason) => session.api.warn(person, reason, everybody)} close={close}>
+      <label class="check">
+        <input type="checkbox" checked={everybody} onChange={(event) => setEverybody(event.currentTarget.checked)} />
+        <span>{text.person.warnPublic}</span>
+      </label>
+    </Because>
   );
 }

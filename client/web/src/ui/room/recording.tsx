@@ -10,11 +10,12 @@ import { playsFrames } from "../../client/media/frame-sink.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/recorded.css";
 import { language, list, span, text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { Earlier } from "./catch-up.tsx";
 import { isRecorded, refusals, useUndecided } from "./consent.ts";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Withdraw } from "./withdraw.tsx";
+import type { NoticeProps } from "./notices.tsx";
 
 interface Props {
   session: Session;
@@ -34,17 +35,27 @@ export function RecordingSheet({ session, view, close }: Props & { close: () => 
   const agreed = isRecorded(view, session.me);
   const speaks = onStage(session.role);
   const missing = Object.entries(view.participants).flatMap(([user, { name }]) => (isRecorded(view, user) ? [] : [name || user]));
+  const undecided = useUndecided(session, view);
+  const refuse = () => {
+    refusals.set({ [view.id]: true });
+    close();
+  };
   const playable = joined && !speaks && view.state === "live" && view.recording?.on && view.recording.access !== "private" && playsFrames();
   return (
     <Dialog title={recordingTitle(view)} close={close}>
       {view.recording?.on && <p>{agreed ? says.agreed : speaks ? says.refused : says.lead}</p>}
-      <p class="soft">{terms(view, session.me, door)}</p>
+      <p class="soft">{terms(view, session.me, door).full}</p>
       {speaks && door?.reportAudio && <p class="soft">{text.report.evidence}</p>}
       {view.recording?.on && moderates(session.role) && missing.length > 0 && <p>{says.missing({ names: list(missing) })}</p>}
       {(agreed || speaks) && (
-        <div class="actions start">
+        <Footer>
           {agreed ? <Withdraw session={session} room={view.id} removed={() => refusals.set({ [view.id]: true })} /> : <Agree session={session} view={view} />}
-        </div>
+          {undecided && (
+            <button type="button" class="plain" onClick={refuse}>
+              {says.refuse}
+            </button>
+          )}
+        </Footer>
       )}
       {playable && <Earlier session={session} label={says.fromStart} source="recording" started={close} />}
     </Dialog>
@@ -73,15 +84,20 @@ function Agree({ session, view }: Props): JSX.Element {
 }
 
 /** Consent asks a speaker for consent until they answer. */
-export function Consent({ session, view }: Props): JSX.Element | null {
+export function Consent({ session, view, open }: NoticeProps): JSX.Element | null {
   const { door } = useStore(useApp().state);
   const says = text.recording;
   if (!useUndecided(session, view)) return null;
   return (
-    <section class="turn consent" aria-label={says.on}>
+    <section class="consent" aria-label={says.on}>
       <p tabIndex={0}>
         <strong>{says.ask}</strong>
-        <small class="soft">{terms(view, session.me, door)}</small>
+        <small>
+          {terms(view, session.me, door).brief}{" "}
+          <button type="button" class="link" onClick={() => open({ is: "recording" })}>
+            {says.details}
+          </button>
+        </small>
       </p>
       <div class="actions start">
         <Agree session={session} view={view} />
@@ -103,7 +119,7 @@ export function Unsent({ session }: { session: Session }): JSX.Element | null {
   }, [unsent > 0]);
   if (unsent === 0) return null;
   return (
-    <section class="turn consent" aria-label={says.unsent}>
+    <section class="consent" aria-label={says.unsent}>
       <p tabIndex={0}>
         <strong>{says.unsent}</strong>
         <small class="soft">{says.unsentLead({ time: span(unsent) })}</small>
@@ -120,8 +136,8 @@ export function Unsent({ session }: { session: Session }): JSX.Element | null {
   );
 }
 
-/** terms says who can play the recording, that it may be published or split by speaker, and how long it is kept. */
-function terms(view: View, me: string | undefined, door: Door | undefined): string {
+/** terms says who can play the recording, that it may be published, and how long it is kept. The full text adds tracks and outages. */
+function terms(view: View, me: string | undefined, door: Door | undefined): { brief: string; full: string } {
   const keep = door?.recordingKeepSeconds ?? 0;
   const { recording, participants, host } = view;
   const says = text.recording;
@@ -131,5 +147,9 @@ function terms(view: View, me: string | undefined, door: Door | undefined): stri
   const who = { link: says.termsLink, public: says.termsPublic, private: says.termsPrivate }[recording?.access ?? ("link" as const)];
   const outage = keepsSentAudio() && !assignment(view, me) ? says.termsOutage : "";
   const kept = mayBeKept(view, door) ? says.termsKeptPublished : says.termsKept;
-  return [who({ owner }), says.termsTracks({ owner }), outage, keep > 0 ? kept({ time }) : ""].join(" ");
+  const briefly = mayBeKept(view, door) ? says.keptPublished : says.kept;
+  return {
+    brief: [who({ owner }), keep > 0 ? briefly({ time }) : ""].join(" "),
+    full: [who({ owner }), says.termsTracks({ owner }), outage, keep > 0 ? kept({ time }) : ""].join(" "),
+  };
 }

@@ -4,7 +4,7 @@ import { Problem } from "../../client/core/problem.ts";
 import { updateSentReports } from "../../client/room/reports.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useDraft } from "../shared/draft.ts";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Flag } from "../shared/icons.tsx";
@@ -114,7 +114,7 @@ export function ReportForm({ title, subject, lead = text.report.lead, children, 
   };
   return (
     <Dialog title={title} close={close}>
-      <form class="form" onSubmit={submit}>
+      <form id="report-form" class="form" onSubmit={submit}>
         <p class="soft">{lead}</p>
         <fieldset class="choice">
           <legend>{text.report.reason}</legend>
@@ -130,11 +130,11 @@ export function ReportForm({ title, subject, lead = text.report.lead, children, 
           <span>{text.report.note}</span>
           <textarea rows={3} maxLength={1500} value={note} onInput={(event) => change({ note: event.currentTarget.value })} />
         </label>
-        <div class="actions">
-          <button type="submit" class="primary" disabled={busy}>
+        <Footer>
+          <button type="submit" form="report-form" class="primary" disabled={busy}>
             {text.report.send}
           </button>
-        </div>
+        </Footer>
       </form>
     </Dialog>
   );

@@ -1,13 +1,13 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Phase } from "../../client/core/line.ts";
-import { crowded, positionOf } from "../../client/core/line.ts";
+import { crowded } from "../../client/core/line.ts";
 import type { News } from "../../client/core/news.ts";
 import { nobody } from "../../client/core/presence.ts";
 import { isPrivate, linkOf } from "../../client/core/place.ts";
 import type { Ban } from "../../client/core/problem.ts";
 import type { View } from "../../client/core/view.ts";
-import { asking, moderates, onStage, pins } from "../../client/core/view.ts";
+import { asking, moderates, onStage, pins, place } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { attachMediaSession, attachWakeLock } from "../../client/room/system-controls.ts";
 import { contactOf, explainBan } from "../../text/explain.ts";
@@ -25,14 +25,15 @@ import type { Sheet, Sheets } from "./menu.tsx";
 import type { Chosen } from "./person.tsx";
 import { Pins } from "./pins.tsx";
 import { Stage } from "./stage.tsx";
-import { Turn } from "./turns.tsx";
-import { useUplinkAdvice } from "./uplink-advice.ts";
 import { Waiting } from "../shared/wait.tsx";
 import type { StatusProps } from "./status.tsx";
 import { Status } from "./status.tsx";
 
 /** What is seen anyway: it is said to those who do not see it, and no note covers the room for it. */
 const quiet: ReadonlySet<News["is"]> = new Set(["on-stage", "off-stage", "retitled", "your-turn-ends", "locked", "unlocked", "recorded", "unrecorded", "mic-away"]);
+
+/** These events change the dock, so they need a note only while a dialog covers it. */
+const shownInDock: ReadonlySet<News["is"]> = new Set(["you-on-stage", "you-invited", "mic-taken"]);
 
 /** Room is one room, from the first look to the last word. */
 export function Room({ room }: { room: string }): JSX.Element {
@@ -52,9 +53,9 @@ export function Room({ room }: { room: string }): JSX.Element {
       app.background.show(room, session, (news) => {
         if (news.is === "you-role" && news.role === "host") return setSheet({ is: "host" });
         const words = tell(news);
-        // The queue and the dock show a new request. A note would cover it, unless they are out of view.
-        const queued = (news.is === "raised" || news.is === "pin-proposed") && innerHeight > 500 && session.shown.value.joined && !document.querySelector("dialog[open]");
-        if (queued || quiet.has(news.is)) app.say(words);
+        const inDock = shownInDock.has(news.is) && !document.querySelector("dialog[open]");
+        const inQueue = news.is === "raised" || news.is === "pin-proposed";
+        if (quiet.has(news.is) || (session.shown.value.joined && (inDock || inQueue))) app.say(words);
         else app.note(words);
       }),
     [session],
@@ -155,7 +156,7 @@ function Questions(props: StatusProps & { close: () => void }): JSX.Element | nu
 
 function Inside({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet | null) => void }): JSX.Element {
   const app = useApp();
-  const { joined, sound, restarts, delayed } = useStore(session.shown);
+  const { joined } = useStore(session.shown);
   const choose = (person: Chosen) => {
     app.names.set(person.user, person.name);
     open({ is: "person", person: { user: person.user, name: person.name } });
@@ -175,16 +176,11 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
           <h1 dir="auto">{view.title}</h1>
           <Status session={session} view={view} open={open} />
           <div class="room-details">
-            <Facts view={view} runs={runs} />
+            <Facts view={view} knowsQueue={runs || place(view, session.me) === view.queue?.waiting} />
             {view.description && <About words={view.description} />}
           </div>
           {view.state === "scheduled" && <Upcoming session={session} view={view} open={open} />}
-          <Held view={view} />
-          {crowded(sound) && <p class="held">{positionOf(sound) > 0 ? text.refused.inLine({ position: positionOf(sound) }) : text.refused.wait}</p>}
-          {restarts && <p class="held">{text.room.restarts}</p>}
-          {delayed && <p class="held">{text.room.delayed}</p>}
-          <SpeakerAdvice session={session} view={view} />
-          <Turn session={session} view={view} />
+          {view.rotation && <Turn session={session} view={view} />}
           {(view.questions?.current ?? view.poll) && <Spotlight session={session} view={view} />}
           <Pins session={session} view={view} queued={runs} />
         </header>
@@ -205,32 +201,20 @@ function Upcoming(props: StatusProps): JSX.Element | null {
   return part && <part.Upcoming {...props} />;
 }
 
+/** Turn loads the timer of a room with turns. */
+function Turn(props: { session: Session; view: View }): JSX.Element | null {
+  const part = useLater(true, () => import("./chips.tsx"));
+  return part && <part.Turn {...props} />;
+}
+
 /** Spotlight loads the current question and poll. Rooms without either never fetch its code. */
 function Spotlight(props: { session: Session; view: View }): JSX.Element | null {
   const part = useLater(true, () => import("../questions/spotlight.tsx"));
   return part && <part.Spotlight {...props} />;
 }
 
-/** Held warns that the room will end unless a host returns. */
-function Held({ view }: { view: View }): JSX.Element | null {
-  const now = useNow(20_000);
-  return view.heldUntil ? <p class="held">{text.room.held({ when: when(view.heldUntil, now) })}</p> : null;
-}
-
-/** SpeakerAdvice warns a speaker while their audio is too loud, or arrives badly at their node. */
-function SpeakerAdvice({ session, view }: { session: Session; view: View }): JSX.Element | null {
-  const app = useApp();
-  const { loud } = useStore(session.presence);
-  const uplink = useUplinkAdvice(session, view);
-  const advice = uplink || (loud.includes(view.participants[session.me ?? ""]?.ssrc ?? -1) ? text.moderation.youLoud : "");
-  useEffect(() => {
-    if (advice) app.say(advice);
-  }, [advice]);
-  return advice ? <p class="held">{advice}</p> : null;
-}
-
 /** Facts are the small print under the title: host, who waits where the queue itself is not shown, when it begins or ends, topics. */
-function Facts({ view, runs }: { view: View; runs: boolean }): JSX.Element {
+function Facts({ view, knowsQueue }: { view: View; knowsQueue: boolean }): JSX.Element {
   const now = useNow(20_000);
   const host = view.participants[view.host]?.name;
   const hostedBy = host !== undefined && <bdi>{text.room.hostedBy({ host })}</bdi>;
@@ -243,7 +227,7 @@ function Facts({ view, runs }: { view: View; runs: boolean }): JSX.Element {
         {view.regions && view.regions.length > 0 && <span>{text.room.kept({ regions: list(view.regions) })}</span>}
         {view.visibility && view.visibility !== "public" && <span>{text.admission[view.visibility]}</span>}
         {view.attendance && <span>{text.room.attendance}</span>}
-        {!runs && <Waiting view={view} />}
+        {!knowsQueue && <Waiting view={view} />}
       </p>
       {view.tags && view.tags.length > 0 && (
         <p class="tags">
@@ -260,7 +244,7 @@ function Facts({ view, runs }: { view: View; runs: boolean }): JSX.Element {
 
 function Bar({ session, open }: { session: Session; open: (sheet: Sheet) => void }): JSX.Element {
   const app = useApp();
-  const { view, joined, node } = useStore(session.shown);
+  const { view, node } = useStore(session.shown);
   return (
     <header class="bar" data-node={node ?? undefined}>
       <button type="button" class="round quiet" aria-label={text.room.back} title={text.room.back} onClick={() => app.go("/")}>
@@ -269,11 +253,9 @@ function Bar({ session, open }: { session: Session; open: (sheet: Sheet) => void
       <PhasePill phase={view?.state === "scheduled" ? "scheduled" : session.phase} stage={onStage(session.role)} />
       <span class="bar-end">
         {view?.captions && <Captions session={session} view={view} part="CaptionsButton" />}
-        {(!joined || view?.state === "scheduled") && (
-          <button type="button" class="round quiet" aria-label={text.room.share} title={text.room.share} onClick={() => open({ is: "share" })}>
-            <Share />
-          </button>
-        )}
+        <button type="button" class="round quiet" aria-label={text.room.share} title={text.room.share} onClick={() => open({ is: "share" })}>
+          <Share />
+        </button>
         <button type="button" class="round quiet" aria-label={text.room.more} title={text.room.more} onClick={() => open({ is: "menu" })}>
           <More />
         </button>

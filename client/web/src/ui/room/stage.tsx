@@ -5,11 +5,11 @@ import { arrange, empty, frontMax, hasLeft, reconnectMs } from "../../client/cor
 import type { Participant, View } from "../../client/core/view.ts";
 import { moderates, stage } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
-import { count, text } from "../../text/text.ts";
+import { count, list as listOf, text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { Dome } from "../shared/dome.tsx";
 import { useApp, useNow, useStore } from "../shared/hooks.ts";
-import { Away, Lock, MicOff, WeakSignal } from "../shared/icons.tsx";
+import { Away, Lock, Mic, MicOff, WeakSignal } from "../shared/icons.tsx";
 import { inUse } from "../shared/still.ts";
 import { isRecorded } from "./consent.ts";
 import { useLimited } from "./limited.ts";
@@ -18,6 +18,9 @@ import { Floats } from "./reactions.tsx";
 import { useRings } from "./rings.ts";
 
 type OnStage = Participant & { user: string };
+
+/** From this many speakers, the stage uses small tiles. */
+export const busyMin = 5;
 
 interface Props {
   session: Session;
@@ -41,8 +44,13 @@ export function Stage({ session, view, choose, children }: Props): JSX.Element {
   const left = everyone.filter((each) => each.user !== session.me && hasLeft(each, now));
   const [expanded, expand] = useState(false);
   const people = useArranged(expanded ? everyone : everyone.filter((each) => !left.includes(each)), speaking, list);
+  const busy = people.length >= busyMin;
+  const muted = people.filter((each) => each.muted || !each.live);
+  const mostlyMuted = busy && muted.length > people.length / 2;
+  const missing = people.filter(unrecorded);
+  const share = (some: OnStage[]) => text.hearing.of({ count: count(some.length), all: count(people.length) });
   return (
-    <section class="stage" aria-labelledby="on-stage">
+    <section class={busy ? "stage busy" : people.length > 2 ? "stage several" : "stage"} aria-labelledby="on-stage">
       <Dome lit={speaking.length > 0} />
       <h2 id="on-stage" class="stage-title">
         {text.room.stage}
@@ -57,11 +65,17 @@ export function Stage({ session, view, choose, children }: Props): JSX.Element {
               poor={poor(each)}
               limited={isLimited(each) && concerns(each)}
               unrecorded={unrecorded(each)}
+              small={busy}
+              mostlyMuted={mostlyMuted}
               choose={() => choose(each)}
             />
           </li>
         ))}
       </ul>
+      <p class="stage-facts soft">
+        {mostlyMuted && <span>{text.room.mutedShare({ share: share(muted) })}</span>}
+        {missing.length > 0 && <span>{text.recording.missing({ names: missing.length > 2 ? share(missing) : listOf(missing.map(({ name }) => name)) })}</span>}
+      </p>
       {left.length > 0 && (
         <button type="button" class="link soft away-speakers" aria-expanded={expanded} onClick={() => expand(!expanded)}>
           {text.room.awaySpeakers}
@@ -123,12 +137,15 @@ interface TileProps {
   poor: boolean;
   limited: boolean;
   unrecorded: boolean;
+  small: boolean;
+  mostlyMuted: boolean; // the stage marks open microphones instead of muted ones
   choose: () => void;
 }
 
 /** Tile is one person. Who is away, whose microphone is off and who is muted look different from each other. */
-function Tile({ person, self, speaking, poor, limited, unrecorded, choose }: TileProps): JSX.Element {
-  const role = self ? text.room.self({ role: text.roles[person.role] }) : text.roles[person.role];
+function Tile({ person, self, speaking, poor, limited, unrecorded, mostlyMuted, small, choose }: TileProps): JSX.Element {
+  const title = text.roles[person.role];
+  const role = !self ? title : !small ? text.room.self({ role: title }) : moderates(person.role) ? title : text.room.you;
   const { clock } = useApp();
   useNow(person.lost ? 5_000 : reconnectMs);
   const absent = clock.now - Date.parse(person.lost ?? "") < reconnectMs ? "reconnecting" : person.away && "away";
@@ -157,7 +174,14 @@ function Tile({ person, self, speaking, poor, limited, unrecorded, choose }: Til
     >
       <span class="ring">
         <Avatar user={person.user} name={person.name} size="large" picture={person.avatar} />
-        {state && <span class={`badge ${absent ? "away" : state}`}>{absent ? <Away /> : silenced ? <Lock /> : <MicOff />}</span>}
+        {state && (absent || silenced || !mostlyMuted) && (
+          <span class={`badge ${absent ? "away" : state}`}>{absent ? <Away /> : silenced ? <Lock /> : <MicOff />}</span>
+        )}
+        {!state && mostlyMuted && (
+          <span class="badge open">
+            <Mic />
+          </span>
+        )}
         {poor && (
           <span class="badge poor" title={text.connection.poor}>
             <WeakSignal />
@@ -171,11 +195,11 @@ function Tile({ person, self, speaking, poor, limited, unrecorded, choose }: Til
       {label(role, moderates(person.role) ? "role-badge" : absent || poor ? "hidden" : self ? "person-role" : "person-role ordinary")}
       <BotTag bot={person.bot} />
       {lookalike && label(text.moderation.lookalike, "caution")}
-      {limited && label(text.moderation.loud, "caution")}
-      {poor && label(text.connection.poor, "person-role")}
-      {unrecorded && label(text.recording.not, "person-role danger-words")}
-      {silenced && label(text.moderation.silenced, "person-role")}
-      {state && label(text.person[state], absent ? "person-role" : "hidden")}
+      {limited && label(text.moderation.loud, "caution urgent")}
+      {poor && label(text.connection.poor, "person-role ordinary")}
+      {unrecorded && label(text.recording.not, "hidden")}
+      {silenced && label(text.moderation.silenced, "person-role ordinary")}
+      {state && label(text.person[state], absent ? "person-role ordinary" : "hidden")}
     </button>
   );
 }

@@ -5,7 +5,7 @@ import { linkOf } from "../../client/core/place.ts";
 import { Problem } from "../../client/core/problem.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { Farewell } from "../shared/farewell.tsx";
 import { useApp, useBusy, useCopy, useTitle } from "../shared/hooks.ts";
 import { useShareOrigin } from "../shared/share-origin.ts";
@@ -48,14 +48,14 @@ export function Withdraw({ session, room, removed }: { session: Session; room: s
         <Dialog title={says.removeTitle} close={() => setAsking(false)}>
           <p>{says.removeLead}</p>
           <p class="soft">{text.report.remains}</p>
-          <div class="actions">
+          <Footer>
             <button type="button" class="plain" onClick={() => setAsking(false)}>
               {text.gone.eraseKeep}
             </button>
             <button type="button" class="danger" disabled={busy} onClick={() => void remove()}>
               {text.gone.eraseConfirm}
             </button>
-          </div>
+          </Footer>
         </Dialog>
       )}
     </>

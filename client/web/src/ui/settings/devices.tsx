@@ -5,7 +5,7 @@ import { createTransfer, signOut, signOutEverywhere, transferLinkOf } from "../.
 import { notificationsOf } from "../../notifications.ts";
 import "../../style/devices.css";
 import { text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { discardDrafts } from "../shared/draft.ts";
 import { useApp, useBusy, useCopy, useNow } from "../shared/hooks.ts";
 import { Copy } from "../shared/icons.tsx";
@@ -82,7 +82,7 @@ export function SignOutSheet({ close }: { close: () => void }): JSX.Element {
   return (
     <Dialog title={text.devices.signOut} close={close}>
       <p aria-live="polite">{failed ? text.recovery.notReplaced : text.devices.signOutLead}</p>
-      <div class="stack">
+      <Footer>
         {!failed && (
           <button type="button" class="plain" disabled={busy} onClick={() => void run(() => leave())}>
             {text.devices.signOutHere}
@@ -91,7 +91,7 @@ export function SignOutSheet({ close }: { close: () => void }): JSX.Element {
         <button type="button" class="plain danger-words" disabled={busy} onClick={() => void run(leaveAll)}>
           {text.devices.signOutAll}
         </button>
-      </div>
+      </Footer>
     </Dialog>
   );
 }

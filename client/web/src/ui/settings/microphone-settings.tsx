@@ -6,10 +6,11 @@ import { choosesOutput, suppressesNoise } from "../../client/media/platform.ts";
 import type { Session } from "../../client/room/session.ts";
 import { keepSettings, type Settings, withNoise } from "../../client/room/settings.ts";
 import { text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useBusy, useStore } from "../shared/hooks.ts";
 import { DeviceChoice } from "./device-choice.tsx";
 import { SoundCheck } from "./sound-check.tsx";
+import { MoreOptions } from "../shared/menu-item.tsx";
 
 /** MicrophoneSettings has the microphone test, the audio devices and their processing. With test, the test begins at once. */
 export function MicrophoneSettings({ session, test, close }: { session: Session; test: boolean; close: () => void }): JSX.Element {
@@ -39,27 +40,26 @@ export function MicrophoneSettings({ session, test, close }: { session: Session;
     <Dialog title={text.mic.title} close={close}>
       <div class="form">
         <SoundCheck session={session} start={test} />
-        <label class="check">
-          <input type="checkbox" role="switch" checked={settings.music} onChange={(event) => change({ ...settings, music: event.currentTarget.checked })} />
-          <span>
-            {text.mic.music}
-            <small class="soft">{text.mic.musicLead}</small>
-          </span>
-        </label>
-        {!settings.music && (
-          <>
-            <NoiseField settings={settings} change={change} />
-            {filter("echo", text.mic.echo, text.mic.echoLead)}
-            {filter("gain", text.mic.gain, text.mic.gainLead)}
-          </>
-        )}
+        {!settings.music && <NoiseField settings={settings} change={change} />}
         {choosesOutput() && <DeviceChoice session={session} of="speaker" />}
         {onStage(session.role) && <PushToTalk session={session} change={(push) => change({ ...settings, push })} />}
-        <div class="actions">
+        <MoreOptions>
+          {" "}
+          <label class="check">
+            <input type="checkbox" role="switch" checked={settings.music} onChange={(event) => change({ ...settings, music: event.currentTarget.checked })} />
+            <span>
+              {text.mic.music}
+              <small class="soft">{text.mic.musicLead}</small>
+            </span>
+          </label>
+          {!settings.music && filter("echo", text.mic.echo, text.mic.echoLead)}
+          {!settings.music && filter("gain", text.mic.gain, text.mic.gainLead)}
+        </MoreOptions>
+        <Footer>
           <button type="button" class="primary" onClick={close}>
             {text.mic.done}
           </button>
-        </div>
+        </Footer>
       </div>
     </Dialog>
   );

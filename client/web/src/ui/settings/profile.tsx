@@ -6,12 +6,13 @@ import { Said } from "../../client/core/problem.ts";
 import { text } from "../../text/text.ts";
 import { Avatar } from "../shared/avatar.tsx";
 import { SignOutSheet, TransferSheet } from "./devices.tsx";
-import { Dialog, GoBack } from "../shared/dialog.tsx";
+import { Dialog, Footer, GoBack } from "../shared/dialog.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { HostLink } from "../shared/host-link.tsx";
 import { nameMax } from "../shared/name.tsx";
 import { isOwnGuest } from "./guest.ts";
 import { RecoverySheet } from "./recovery.tsx";
+import "../../style/profile.css";
 
 /** Side of the square that is uploaded, in pixels: as large as the node keeps it. */
 const pictureSide = 256;
@@ -58,7 +59,7 @@ export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close:
   return (
     <Dialog title={text.profile.title} close={close}>
       {profile && (
-        <form class="form" onSubmit={submit}>
+        <form id="profile-form" class="form" onSubmit={submit}>
           {fixed && <p class="soft fine">{text.profile.fixed}</p>}
           <div class="sheet-person">
             <Avatar user={profile.user} name={profile.name ?? ""} size="large" picture={profile.avatar ?? ""} />
@@ -88,11 +89,11 @@ export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close:
               <small class="soft">{text.profile.hiddenLead}</small>
             </span>
           </label>
-          <div class="actions">
-            <button type="submit" class="primary" disabled={busy}>
+          <Footer>
+            <button type="submit" form="profile-form" class="primary" disabled={busy}>
               {text.create.save}
             </button>
-          </div>
+          </Footer>
         </form>
       )}
       {profile && (

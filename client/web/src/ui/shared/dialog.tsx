@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
-import { createContext } from "preact";
-import { useContext, useEffect, useId, useRef } from "preact/hooks";
+import { createContext, createPortal } from "preact";
+import { useContext, useEffect, useId, useRef, useState } from "preact/hooks";
 import { text } from "../../text/text.ts";
 import { Back, Cross } from "./icons.tsx";
 import { Notes } from "./notes.tsx";
@@ -9,10 +9,31 @@ import { OwnMicrophone } from "./own-microphone.tsx";
 /** GoBack holds the function that returns to the dialog from which the next one was opened. */
 export const GoBack = createContext<(() => void) | undefined>(undefined);
 
+const FooterElement = createContext<HTMLElement | null>(null);
+
+/** Footer renders buttons below the scrolling content of the enclosing dialog. A submit button must name its form. */
+export function Footer({ children }: { children: ComponentChildren }): JSX.Element | null {
+  const element = useContext(FooterElement);
+  return element && createPortal(children, element);
+}
+
+/** avoidKeyboard keeps a dialog above the on-screen keyboard, which shrinks only the visual viewport. It returns a function that stops. */
+function avoidKeyboard({ style }: HTMLElement): () => void {
+  const visible = visualViewport!;
+  const fit = () => {
+    const zoomed = visible.scale > 1.01;
+    style.setProperty("--above", `${zoomed ? 0 : visible.offsetTop}px`);
+    style.setProperty("--below", `${zoomed ? 0 : Math.max(0, innerHeight - visible.height - visible.offsetTop)}px`);
+  };
+  const events = ["resize", "scroll"];
+  fit();
+  events.forEach((event) => visible.addEventListener(event, fit));
+  return () => events.forEach((event) => visible.removeEventListener(event, fit));
+}
+
 interface Props {
   title: ComponentChildren;
   close: () => void;
-  footer?: ComponentChildren; // buttons that stay in view while the content scrolls
   children: ComponentChildren;
 }
 
@@ -20,11 +41,13 @@ interface Props {
  * Dialog is the browser's own modal dialog: it holds the focus, gives it back, and closes on Escape; a tap beside it closes
  * it too.
  */
-export function Dialog({ title, close, footer, children }: Props): JSX.Element {
+export function Dialog({ title, close, children }: Props): JSX.Element {
   const back = useContext(GoBack);
   const element = useRef<HTMLDialogElement>(null);
   const here = useRef(true);
   const id = useId();
+  const [footer, setFooter] = useState<HTMLElement | null>(null);
+  useEffect(() => avoidKeyboard(element.current!), []);
   useEffect(() => {
     const dialog = element.current;
     dialog?.showModal();
@@ -48,6 +71,10 @@ export function Dialog({ title, close, footer, children }: Props): JSX.Element {
         if (event.target === element.current) close();
       }}
     >
+      {/* A modal dialog hides the page's notes, also from screen readers. */}
+      <div class="sheet-note" role="status">
+        <Notes />
+      </div>
       <div class="sheet-body">
         <header class="sheet-head">
           {back && (
@@ -60,13 +87,11 @@ export function Dialog({ title, close, footer, children }: Props): JSX.Element {
             <Cross />
           </button>
         </header>
-        <GoBack.Provider value={undefined}>{children}</GoBack.Provider>
-        {/* While a modal dialog is open, the page behind it is neither seen nor said. */}
-        <div role="status">
-          <Notes />
-        </div>
+        <GoBack.Provider value={undefined}>
+          <FooterElement.Provider value={footer}>{children}</FooterElement.Provider>
+        </GoBack.Provider>
       </div>
-      {footer && <div class="actions sheet-foot">{footer}</div>}
+      <div ref={setFooter} class="actions sheet-foot" />
       <OwnMicrophone />
     </dialog>
   );

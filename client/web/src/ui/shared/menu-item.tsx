@@ -1,4 +1,5 @@
 import type { ComponentChildren, JSX } from "preact";
+import { text } from "../../text/text.ts";
 
 /** MenuItem is one button of a menu. */
 export function MenuItem({
@@ -17,5 +18,15 @@ export function MenuItem({
       {icon}
       {label}
     </button>
+  );
+}
+
+/** MoreOptions collapses the rarer actions of a sheet, which shows at most six before it. */
+export function MoreOptions({ children }: { children: ComponentChildren }): JSX.Element {
+  return (
+    <details class="fold more-options" onToggle={({ currentTarget }) => currentTarget.open && currentTarget.scrollIntoView({ block: "nearest" })}>
+      <summary>{text.create.more}</summary>
+      <div class="form">{children}</div>
+    </details>
   );
 }

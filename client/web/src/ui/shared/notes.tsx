@@ -1,23 +1,48 @@
 import type { JSX } from "preact";
+import { useEffect, useMemo } from "preact/hooks";
+import { Store } from "../../client/core/store.ts";
 import type { SentReport } from "../../client/room/reports.ts";
 import { sentReports } from "../../client/room/reports.ts";
 import { text } from "../../text/text.ts";
 import { useApp, useLater, useStore } from "./hooks.ts";
 
-/** Notes are short texts at the edge of the screen; they go by themselves, and a tap goes through them to what is behind. */
-export function Notes({ answers = false }: { answers?: boolean }): JSX.Element {
-  const app = useApp();
-  const { notes } = useStore(app.state);
-  const { reports } = useStore(sentReports);
+/** How long a note is shown. It gets half of that if another is waiting. */
+const noteMs = 5_000;
+
+/** docked is on while a room's dock shows the notes. */
+export const docked = new Store({ on: false });
+
+/** FloatingNotes expires the notes, and shows them on screens without a dock. */
+export function FloatingNotes(): JSX.Element {
+  const { state } = useApp();
+  const [note, next] = useStore(state).notes;
+  const since = useMemo(() => performance.now(), [note]);
+  useEffect(() => {
+    if (!note) return undefined;
+    const expire = () => state.set({ notes: state.value.notes.filter((each) => each !== note) });
+    const timer = setTimeout(expire, since + (next ? noteMs / 2 : noteMs) - performance.now());
+    return () => clearTimeout(timer);
+  }, [note, next]);
   return (
     <aside class="notes" aria-label={text.notes}>
-      {answers && reports.length > 0 && <Answers reports={reports} />}
-      {notes.map((note) => (
+      {!useStore(docked).on && <Notes answers />}
+    </aside>
+  );
+}
+
+/** Notes renders the current note and, if answers is set, an answer to the user's report. */
+export function Notes({ answers = false }: { answers?: boolean }): JSX.Element {
+  const [note] = useStore(useApp().state).notes;
+  const { reports } = useStore(sentReports);
+  return (
+    <>
+      {note && (
         <div key={note.id} class={note.trouble ? "note trouble" : "note"}>
           {note.text}
         </div>
-      ))}
-    </aside>
+      )}
+      {answers && reports.length > 0 && <Answers reports={reports} />}
+    </>
   );
 }
 

@@ -50,7 +50,7 @@ export function ReportAnswer({ reports }: { reports: readonly SentReport[] }): J
       <p>
         {text.report.answered} {answered.answer && <q dir="auto">{answered.answer}</q>}
       </p>
-      <button type="button" onClick={() => updateSentReports((all) => all.filter(({ id }) => id !== answered.id))}>
+      <button type="button" class="plain" onClick={() => updateSentReports((all) => all.filter(({ id }) => id !== answered.id))}>
         {text.person.close}
       </button>
     </div>
