@@ -51,7 +51,7 @@ func TestCalmPage(t *testing.T) {
 	c.first(calmScript)
 	c.show(smallPhone, "light")
 	c.open(node + "/?raw")
-	c.sees("No live rooms")
+	c.sees("Start a room")
 	c.kind, c.role = "lobby", "host"
 	c.check("lobby")
 	c.visit([]string{"Start a room/More options"})
