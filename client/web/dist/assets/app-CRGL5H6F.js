@@ -1,1 +1,0 @@
-import"./chunk-CDUUE3VP.js";

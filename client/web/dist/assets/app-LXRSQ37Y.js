@@ -1,0 +1,1 @@
+import"./chunk-XO5WV4JS.js";

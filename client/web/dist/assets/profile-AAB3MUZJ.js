@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-G2WBDMSO.js";import"./chunk-JVI4ESR5.js";import"./chunk-LFE2VMLY.js";import"./chunk-PVOWNZO3.js";import"./chunk-NV4PO42A.js";import"./chunk-G6AZP4K2.js";import"./chunk-7VUFAOE7.js";import"./chunk-WUR7CIDR.js";import"./chunk-H4HIF7UY.js";import"./chunk-CDUUE3VP.js";export{a as ProfileSheet};

@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d}from"./chunk-G6AZP4K2.js";import"./chunk-7VUFAOE7.js";import"./chunk-H4HIF7UY.js";import"./chunk-CDUUE3VP.js";export{b as RecoveryOffer,c as RecoverySheet,d as ReplacedLink,a as markUnsaved};
