@@ -57,7 +57,8 @@ func (g *Gossip) dial(ctx context.Context, address string, timeout time.Duration
 	if leaving {
 		return dialed{conn, &g.diagnosis, extra, time.AfterFunc(time.Until(deadline), abort).Stop}, nil
 	}
-	return dialed{conn, &g.diagnosis, extra, context.AfterFunc(ctx, abort)}, nil
+	// An exchange may finish after ctx has ended, or its peer would list this node and never learn of its departure.
+	return dialed{conn, &g.diagnosis, extra, context.AfterFunc(ctx, func() { time.AfterFunc(leaveMax, abort) })}, nil
 }
 
 // awaitRelease waits until Config.Hold is closed, and fails if ctx has ended.
