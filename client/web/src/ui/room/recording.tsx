@@ -43,10 +43,14 @@ export function RecordingSheet({ session, view, close }: Props & { close: () => 
   const playable = joined && !speaks && view.state === "live" && view.recording?.on && view.recording.access !== "private" && playsFrames();
   return (
     <Dialog title={recordingTitle(view)} close={close}>
+      {view.recording?.on && moderates(session.role) && missing.length > 0 && (
+        <p>
+          {(agreed || speaks) && says.lead} {says.missing({ names: list(missing) })}
+        </p>
+      )}
       {view.recording?.on && <p>{agreed ? says.agreed : speaks ? says.refused : says.lead}</p>}
       <p class="soft">{terms(view, session.me, door).full}</p>
       {speaks && door?.reportAudio && <p class="soft">{text.report.evidence}</p>}
-      {view.recording?.on && moderates(session.role) && missing.length > 0 && <p>{says.missing({ names: list(missing) })}</p>}
       {(agreed || speaks) && (
         <Footer>
           {agreed ? <Withdraw session={session} room={view.id} removed={() => refusals.set({ [view.id]: true })} /> : <Agree session={session} view={view} />}
