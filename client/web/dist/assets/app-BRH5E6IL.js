@@ -1,0 +1,1 @@
+import"./chunk-AEUF6UY2.js";

@@ -1,1 +1,0 @@
-import"./chunk-XO5WV4JS.js";

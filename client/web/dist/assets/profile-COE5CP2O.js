@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-RQVCXFGY.js";import"./chunk-6ESTPNHR.js";import"./chunk-LFE2VMLY.js";import"./chunk-LJBJJEOP.js";import"./chunk-POW62PYI.js";import"./chunk-ZUNDQLTS.js";import"./chunk-XMG7XI4N.js";import"./chunk-LE7OMVGY.js";import"./chunk-H4HIF7UY.js";import"./chunk-XO5WV4JS.js";export{a as ProfileSheet};

@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d}from"./chunk-ZUNDQLTS.js";import"./chunk-XMG7XI4N.js";import"./chunk-H4HIF7UY.js";import"./chunk-XO5WV4JS.js";export{b as RecoveryOffer,c as RecoverySheet,d as ReplacedLink,a as markUnsaved};
