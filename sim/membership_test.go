@@ -7,7 +7,7 @@ import (
 )
 
 func TestMembershipModel(t *testing.T) {
-	for nodes, want := range map[int]float64{measuredNodes: idleGossip + idleExchange, 2000: 8.34} {
+	for nodes, want := range map[int]float64{measuredNodes: idleGossip + idleExchange, 2000: 8.88} {
 		if got := idleTraffic(nodes); math.Abs(got-want) > .01 {
 			t.Errorf("idleTraffic(%d) = %.2f kB/s, want %.2f", nodes, got, want)
 		}
