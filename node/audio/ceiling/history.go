@@ -45,7 +45,7 @@ func (h *history) advance(n int64) {
 // The energy's position in the window is unknown, so it counts as late as the power of the current frame makes likely.
 func (h *history) assume(short, current float64) {
 	power := min(max(current, 2*short), .75*limits[0]/momentary)
-	missing := short*shortTerm - h.sum(h.newest, shortTerm)
+	missing := min(short*shortTerm, limits[1]-shortTerm/2*reservedPower) - h.sum(h.newest, shortTerm) // the speaker stays audible
 	for i := int64(0); i < shortTerm/2 && missing > 0; i++ {
 		added := max(0, min(missing, power-float64(*h.at(h.newest - i))))
 		*h.at(h.newest - i) += float32(added)
