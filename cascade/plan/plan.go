@@ -34,6 +34,9 @@ const (
 	// detourStep is how exactly the length of a detour counts: those that differ by less are chosen from by hash, so that
 	// an estimate that wanders moves nothing.
 	detourStep = 20 * time.Millisecond
+	// crowdMin is the number of settling edges from which they are poor relays. They compete for the core nodes and often for a machine,
+	// so both paths of a stream could stall together.
+	crowdMin = 4
 	// errorMax is the Coordinate.Error from which on a coordinate says nothing.
 	errorMax = 1
 )
@@ -49,6 +52,8 @@ type Request struct {
 	// Fence is the regions that the room's ways may lead through; empty: all. Members elsewhere are as if they were not there,
 	// r.Self too.
 	Fence rotunda.Fence
+
+	settling int // the running edges that are settling
 }
 
 // Paths returns the hops from r.Self to r.Origin by two ways: one to three nodes, and one to four, the origin last. They
@@ -68,6 +73,11 @@ func Paths(r Request) (primary, backup []rotunda.NodeID) {
 	self, known := find(r.Members, r.Self)
 	if !known || !self.State.Up() {
 		return []rotunda.NodeID{r.Origin}, nil
+	}
+	for i := range r.Members {
+		if m := &r.Members[i]; m.Edge && m.Settling && m.State.Up() {
+			r.settling++
+		}
 	}
 	t := r.tree(self.Region, origin)
 	if self.State == rotunda.Draining { // no place in the tree, and nobody's for long
@@ -103,7 +113,8 @@ const (
 // ranked is a member with its score for the room.
 type ranked struct {
 	*rotunda.Member
-	score uint64
+	score   uint64
+	crowded bool // many edges are settling
 }
 
 // ranked returns the members of a region that may be relays, best first, without the origin. One that is being drained is among
@@ -113,7 +124,7 @@ func (r *Request) ranked(region rotunda.Region) []ranked {
 	var ms []ranked
 	for i := range r.Members { // a Member is large: it is not copied
 		if m := &r.Members[i]; m.Region == region && r.eligible(m) {
-			ms = append(ms, ranked{m, rendezvous.Weight(r.Room, m.ID)})
+			ms = append(ms, ranked{m, rendezvous.Weight(r.Room, m.ID), r.settling >= crowdMin})
 		}
 	}
 	slices.SortFunc(ms, func(a, b ranked) int { return a.compare(b) })
@@ -133,12 +144,12 @@ func (a ranked) compare(b ranked) int {
 	return cmp.Or(cmp.Compare(tier(b), tier(a)), cmp.Compare(b.score, a.score), cmp.Compare(b.ID, a.ID))
 }
 
-// tier is higher for a more reliable relay. A live stream does not move to an edge that has just started, which may be short of CPU.
+// tier is higher for a more reliable relay.
 func tier(m ranked) int {
 	switch {
 	case m.State != rotunda.Alive:
 		return 0
-	case m.Edge && m.Settling:
+	case m.crowded && m.Edge && m.Settling:
 		return 1
 	}
 	return 2
@@ -250,7 +261,7 @@ func (r *Request) detour(origin *rotunda.Member, region rotunda.Region, at rotun
 		if m.Region == region || m.Region == origin.Region || m.State == rotunda.Draining || !r.eligible(m) {
 			continue
 		}
-		a := ranked{m, rendezvous.Weight(r.Room, m.ID)}
+		a := ranked{m, rendezvous.Weight(r.Room, m.ID), r.settling >= crowdMin}
 		if b, ok := firsts[m.Region]; !ok || a.compare(b) < 0 {
 			firsts[m.Region] = a
 		}
