@@ -102,6 +102,7 @@ type liveness struct {
 	noPacket time.Duration // since any packet arrived
 	quiet    time.Duration // since this end sent a frame
 	age      time.Duration // of the link
+	trailing time.Duration // the age until which a sent frame may belong to a subscription that has ended
 	deaf     time.Duration // for how much longer the peer's report that it receives nothing holds
 	strained time.Duration // for how much longer strainedSuspectAfter applies
 }
@@ -174,6 +175,9 @@ func (v *liveness) pace(o observation, elapsed time.Duration) (promise bool) {
 		v.quiet = 0
 	}
 	if o.unsubscribed {
+		v.trailing = v.age + 2*fastEvery
+	}
+	if v.age < v.trailing {
 		v.quiet = max(v.quiet, pauseMax-unsubscribedPauseMax)
 	}
 	if !o.busy {
