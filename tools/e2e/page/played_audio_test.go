@@ -130,6 +130,7 @@ func TestPagePlaysAFile(t *testing.T) {
 	ada.sees("Your microphone is muted. The audio continues.")
 	awaitAudio(t, listener, 2, "the music", levelledMusic)
 	ada.screen("playing")
+	awaitAudio(t, listener, 3, "the music after the recording's announcement", levelledMusic) // nothing is recorded in its first two seconds
 	host.Call("DELETE", room+"/recording", "", http.StatusOK, nil)
 	heard := listener.Ogg()
 
