@@ -36,6 +36,7 @@ func (s *State) applyRoom(e Event) {
 		s.applyCreated(e)
 	case EventStarted:
 		s.Phase, s.StartedAt = Live, e.At
+		s.restartHold(e.At)
 	case EventEnded:
 		s.applyEnded(e)
 	case EventErased:

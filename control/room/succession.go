@@ -123,13 +123,16 @@ func (s *State) promote(e Event) {
 	})
 	s.Host, s.HostSince, s.HeldSince = e.User, e.At, time.Time{}
 	s.setSilenced(e.User, false)
-	s.change(e.User, func(p *Participant) {
-		p.Role, p.Appointed = rotunda.Host, 0
-		if !p.Away.IsZero() {
-			p.Away = e.At // the hold begins with the time in office
-		}
-	})
+	s.change(e.User, func(p *Participant) { p.Role, p.Appointed = rotunda.Host, 0 })
+	s.restartHold(e.At)
 	s.endTurn(e.User, e.At)
+}
+
+// restartHold gives a host who is away the whole hold again, when the room starts or becomes theirs.
+func (s *State) restartHold(at time.Time) {
+	if !s.stage[s.Host].Away.IsZero() {
+		s.change(s.Host, func(p *Participant) { p.Away = at })
+	}
 }
 
 // disown takes u's claim to the room away: others have decided since, or u has left the stage.
@@ -146,7 +149,7 @@ func (s *State) awayFrom() time.Time {
 	case p.Here():
 		return time.Time{}
 	case !p.Away.IsZero():
-		return later(p.Away, s.StartedAt)
+		return p.Away
 	}
 	wait := ArriveMax
 	if _, ok := s.heir(); (!ok || s.Setup.AssignedHost) && s.HostSince.Equal(s.CreatedAt) {
