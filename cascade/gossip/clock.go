@@ -19,8 +19,11 @@ func (g *Gossip) Correct(now time.Time) time.Time {
 
 func (g *Gossip) clockBase(now time.Time) clock.Base { return clock.BaseOf(now, now.Sub(g.started)) }
 
-// ClockSkew returns how far this node's clock is ahead of the other members' clocks.
+// ClockSkew returns how far this node's clock is ahead of the other members' clocks, or 0 if none of them is alive.
 func (g *Gossip) ClockSkew() time.Duration {
+	if g.clocksLost.Load() {
+		return 0
+	}
 	return g.peerClocks().Skew(g.clockBase(time.Now()))
 }
 
@@ -52,7 +55,7 @@ func (g *Gossip) ClockInDoubt() bool {
 func (g *Gossip) logSkew() {
 	skew := g.ClockSkew()
 	switch skewed := skew.Abs() > clock.SkewMax; {
-	case g.skewed.Swap(skewed) == skewed:
+	case g.clocksLost.Load(), g.skewed.Swap(skewed) == skewed:
 	case skewed:
 		g.log.Warn("this node's clock differs from the other nodes", "skew", skew.Round(time.Millisecond))
 	default:
@@ -80,7 +83,8 @@ func (g *Gossip) publishClocks() {
 			samples = append(samples, e.clock)
 		}
 	}
-	if len(samples) == 0 && cores > 0 {
+	lost := len(samples) == 0 && cores > 0
+	if g.clocksLost.Store(lost); lost {
 		return
 	}
 	if g.self.Edge && len(samples) == cores { // even a single core node outvotes the local clock

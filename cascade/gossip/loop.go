@@ -40,10 +40,11 @@ func (g *Gossip) loop(ctx context.Context, ml *memberlist.Memberlist) error {
 	}
 }
 
-// tick reports the minor changes of members, and samples one if that is due.
+// tick drops the clocks of former members, reports the minor changes of members, and samples one if that is due.
 func (g *Gossip) tick() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.publishClocks()
 	if g.sample(); g.unreported {
 		g.unreported = false
 		wait.Notify(g.changed)
@@ -98,7 +99,6 @@ func (g *Gossip) forget(now time.Time) {
 			delete(g.entries, id)
 			g.sorted = slices.DeleteFunc(g.sorted, func(other *entry) bool { return other == e })
 			g.routes.forget(e.address)
-			g.publishClocks()
 			gone = append(gone, id)
 		}
 	}
