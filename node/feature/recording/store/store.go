@@ -199,8 +199,9 @@ func (s *Store) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
-			s.recorders.interrupt(time.Now(), time.Now())
-			s.recorders.write(time.Now(), true)
+			since := time.Now()
+			s.recorders.write(since, true)
+			s.recorders.interrupt(since, time.Now()) // packets keep arriving during a slow write
 			s.disk.saveLosses()
 			return nil
 		case <-s.recorders.stopping:
