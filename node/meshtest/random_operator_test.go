@@ -115,6 +115,9 @@ func (s *story) remove(ctx context.Context, from, target *storyServer) error {
 	err := from.Operate().Remove(ctx, drain.DefaultDeadline, target.ID)
 	if err == nil {
 		target.removed.Store(true)
+		if target.Node().Running() { // it was unreachable, so it has not been drained, and this is a crash
+			defer time.Sleep(startMax)
+		}
 		target.kill(false)
 	}
 	return err

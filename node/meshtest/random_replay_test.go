@@ -189,7 +189,8 @@ func (s *story) symbolsIn(p *storySpeaker, track []byte) (symbols []Symbol) {
 	for ticks := 0; err == nil; {
 		var packet opus.FilePacket
 		packet, err = file.Next()
-		stored, positions, ticks = append(stored, packet.Payload), append(positions, rotunda.DurationOf(ticks)), ticks+packet.Ticks
+		stored, positions = append(stored, packet.Payload), append(positions, rotunda.DurationOf(ticks-file.Head().PreSkip+opus.Lookahead))
+		ticks += packet.Ticks
 	}
 	numbers := map[string][]int{}
 	for n, payload := range sent {
