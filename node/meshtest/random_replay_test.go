@@ -158,7 +158,7 @@ func (s *story) download(at *storyServer) (x replayIndex, tracks []frames) {
 		track := frames{}
 		if status, body := s.fetch(at, "/recording/tracks/"+p.ID()); status == http.StatusOK {
 			if p.symbols == nil || !bytes.Equal(body, p.track) {
-				p.track, p.symbols = body, s.symbolsIn(p, body)
+				p.track, p.symbols = body, s.symbolsIn(p, x, body)
 			}
 			for _, symbol := range p.symbols {
 				for _, offset := range offsets {
@@ -175,11 +175,11 @@ func (s *story) download(at *storyServer) (x replayIndex, tracks []frames) {
 }
 
 // symbolsIn returns the symbols in a speaker's track. The host's packets are stored unchanged, so they are identified exactly, also between losses.
-func (s *story) symbolsIn(p *storySpeaker, track []byte) (symbols []Symbol) {
+func (s *story) symbolsIn(p *storySpeaker, x replayIndex, track []byte) (symbols []Symbol) {
 	if p != s.host {
 		audio, err := opus.DecodeFile(bytes.NewReader(track), 1000*pcm.Rate)
 		s.check(err)
-		return withFadeIns(numberShortTurns(p.voice.Hear(audio)))
+		return x.withFadeIns(numberShortTurns(p.voice.Hear(audio)))
 	}
 	sent, err := p.voice.packets(rotunda.FrameDuration)
 	s.check(err)
@@ -230,11 +230,11 @@ func numberShortTurns(symbols []Symbol) []Symbol {
 }
 
 // withFadeIns adds the symbols that are too weak to detect because they follow inserted silence, as at a step of the clock.
-func withFadeIns(symbols []Symbol) []Symbol {
+func (x replayIndex) withFadeIns(symbols []Symbol) []Symbol {
 	all := slices.Clone(symbols)
 	for i := 1; i < len(symbols); i++ {
 		a, b := symbols[i-1], symbols[i]
-		if a.Number >= 0 && b.Number-a.Number <= 3 && b.At-a.At > time.Second {
+		if a.Number >= 0 && b.Number-a.Number <= 3 && x.timeAt(b.At).Sub(x.timeAt(a.At)) > time.Second {
 			for n := a.Number + 1; n < b.Number; n++ {
 				all = append(all, Symbol{Number: n, At: b.At})
 			}

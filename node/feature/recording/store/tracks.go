@@ -16,7 +16,7 @@ import (
 
 // trackVersion is part of the cache key of a speaker's track. Increment it when a code change alters the output for the
 // same input.
-const trackVersion = 1
+const trackVersion = 2
 
 // ErrNoTrack means that a recording has no audio of a user.
 var ErrNoTrack = errors.New("the recording has no track of this user")
@@ -74,7 +74,7 @@ func (t timeline) writeTrack(out io.Writer, sources []segment.Source, cuts room.
 		switch {
 		case p.At >= t[0].until:
 			return errEndReached
-		case p.At < t[0].from && played > 0: // before the first period, the writer keeps the decoder's pre-roll
+		case p.Until <= t[0].from && played > 0: // before the first period, the writer keeps the decoder's pre-roll
 			return nil
 		}
 		return w.Write(int64(played+p.At-t[0].from), p.Payload)
