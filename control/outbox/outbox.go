@@ -71,10 +71,11 @@ type Outbox struct {
 }
 
 type item struct {
-	name  string
-	seal  Seal
-	sent  time.Time
-	saved bool // a file may exist
+	name    string
+	seal    Seal
+	sent    time.Time
+	saved   bool   // a file may exist
+	unsaved []byte // the data, if its write has failed
 }
 
 // New returns an empty Outbox. Restore fills it.
@@ -102,25 +103,44 @@ func (o *Outbox) Restore(restore func(name string, data []byte) (Seal, error)) {
 			o.logger.Error("failed to restore a saved offline decision", "file", box.Path(name), "error", err)
 			continue
 		}
-		o.items[name] = &item{name, seal, time.Now(), true}
+		o.items[name] = &item{name: name, seal: seal, sent: time.Now(), saved: true}
 	}
 }
 
 // Put broadcasts a decision that is already in effect on this node and keeps it until it is in the log. If Put
-// succeeds, data is on disk. It waits for the disk for at most diskTimeout.
+// succeeds, data is on disk. It waits for the disk for at most diskTimeout. Run retries a write that has failed.
 func (o *Outbox) Put(name string, data []byte, seal Seal) error {
 	o.Broadcast(seal) // Run resends it if this fails
-	o.add(&item{name, seal, time.Now(), false})
+	o.add(&item{name: name, seal: seal, sent: time.Now()})
 	switch {
 	case o.cfg.Dir == "":
 		return nil
 	case o.box == nil:
 		return errors.New("the directory for offline decisions is unavailable")
 	}
-	return o.timeout.Do(diskTimeout, func() error {
-		defer o.add(&item{name, seal, time.Now(), true}) // only after the write, because Run may remove the file at once
-		return o.cfg.Reserve.spend(len(data), func() error { return o.box.Put(name, data) })
+	written := item{name: name, seal: seal, sent: time.Now(), saved: true}
+	err := o.timeout.Do(diskTimeout, func() error {
+		defer o.add(new(written)) // only after the write, because Run may remove the file at once
+		return o.save(name, data)
 	})
+	if err != nil {
+		o.add(&item{name: name, seal: seal, sent: written.sent, saved: true, unsaved: data})
+	}
+	return err
+}
+
+func (o *Outbox) save(name string, data []byte) error {
+	return o.cfg.Reserve.spend(len(data), func() error { return o.box.Put(name, data) })
+}
+
+// retrySaves repeats the writes that have failed, until one fails again.
+func (o *Outbox) retrySaves() {
+	for name, i := range o.items {
+		if data := i.unsaved; data != nil && o.timeout.Do(diskTimeout, func() error { return o.save(name, data) }) != nil {
+			return
+		}
+		i.unsaved = nil
+	}
 }
 
 func (o *Outbox) add(i *item) {
@@ -177,6 +197,7 @@ func (o *Outbox) Run(ctx context.Context, log Log) error {
 		}
 		select {
 		case <-ctx.Done():
+			o.pruneAndResend(time.Now(), log.Pending)
 			return nil // cancellation is not an error
 		case <-due:
 		case <-o.wake:
@@ -230,5 +251,6 @@ func (o *Outbox) pruneAndResend(now time.Time, lacks func(name string) bool) boo
 			o.Broadcast(i.seal)
 		}
 	}
+	o.retrySaves()
 	return len(o.items) > 0
 }

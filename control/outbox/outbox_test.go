@@ -89,3 +89,29 @@ func TestOutbox(t *testing.T) {
 		}
 	})
 }
+
+func TestFailedWriteIsRetried(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "outbox")
+	seal := func() ([]byte, error) { return nil, nil }
+	open := func() (o *outbox.Outbox, restored string) {
+		o = outbox.New(&outbox.Config{Broadcast: func([]byte) error { return nil }, Dir: dir}, new(atomicfile.Disk), slog.New(slog.DiscardHandler))
+		o.Restore(func(_ string, data []byte) (outbox.Seal, error) { restored += string(data); return seal, nil })
+		return o, restored
+	}
+	o, _ := open()
+	if err := os.Rename(dir, dir+".away"); err != nil {
+		t.Fatal(err)
+	}
+	if o.Put("one", []byte("ban eve"), seal) == nil {
+		t.Fatal("Put has succeeded without its directory")
+	}
+	stopped, stop := context.WithCancel(t.Context())
+	stop()
+	log := outbox.Log{Pending: func(string) bool { return true }, Compare: func(context.Context, bool) (bool, bool) { return false, true }}
+	if err := errors.Join(os.Rename(dir+".away", dir), o.Run(stopped, log)); err != nil {
+		t.Fatal(err)
+	}
+	if _, restored := open(); restored != "ban eve" {
+		t.Errorf("restored %q after the disk had recovered, want the decision", restored)
+	}
+}
