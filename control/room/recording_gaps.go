@@ -51,14 +51,26 @@ func (c ReportUnmixed) decide(d *draft) error {
 	if err := c.Node.Valid(); err != nil {
 		return fmt.Errorf("node: %w: %v", ErrInvalid, err)
 	}
-	ssrc := d.SSRC(c.User)
-	known := slices.ContainsFunc(d.Recording.Recoveries, func(r Recovery) bool {
-		return r.Unmixed && r.Speakers[0] == ssrc && !r.Since.After(c.From) && !r.At.Before(c.Until)
-	})
-	if ssrc != 0 && d.HasConsented(c.User) && c.From.Before(c.Until) && !known {
-		d.emit(Event{Type: EventSettled, Reason: SettledUnmixed, Node: c.Node, SSRC: ssrc, From: c.From, Until: c.Until})
+	e := Event{Type: EventSettled, Reason: SettledUnmixed, Node: c.Node, SSRC: d.SSRC(c.User), From: c.From, Until: c.Until}
+	if d.HasConsented(c.User) && d.lacksUnmixed(e) {
+		d.emit(e)
 	}
 	return nil
+}
+
+// A report follows a partition, so the log is often unavailable. As an offline decision, it survives a restart.
+func init() {
+	declareRestriction[ReportUnmixed](restriction{event: EventSettled, applies: func(s *State, e Event, out *Event) bool {
+		out.Node, out.SSRC, out.From, out.Until = e.Node, e.SSRC, e.From, e.Until
+		return e.Reason == SettledUnmixed && s.lacksUnmixed(e)
+	}})
+}
+
+// lacksUnmixed reports whether e has a valid period that no earlier report covers.
+func (s *State) lacksUnmixed(e Event) bool {
+	return e.SSRC != 0 && e.From.Before(e.Until) && !slices.ContainsFunc(s.Recording.Recoveries, func(r Recovery) bool {
+		return r.Unmixed && r.Speakers[0] == e.SSRC && !r.Since.After(e.From) && !r.At.Before(e.Until)
+	})
 }
 
 // trackRecoveries adds to Recording.Recoveries. It is called before e is applied.
