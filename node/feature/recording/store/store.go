@@ -216,16 +216,14 @@ func (s *Store) Run(ctx context.Context) error {
 	}
 }
 
-// watchStalls notes the times in which the process did not run, until ctx ends.
+// watchStalls notes the times in which the process did not run, until ctx ends. A stall may be the cause of that end.
 func (s *Store) watchStalls(ctx context.Context) {
-	last := time.Now()
-	repeat(ctx, writeEvery, writeEvery, func() {
-		now := time.Now()
-		if now.Sub(last) >= gapMin {
-			s.recorders.interrupt(last, now)
+	for running := true; running; {
+		last := time.Now()
+		if running = wait.Sleep(ctx, writeEvery); time.Since(last) >= gapMin {
+			s.recorders.interrupt(last, time.Now())
 		}
-		last = now
-	})
+	}
 }
 
 // repeat calls f after the first delay and then with the given pause between calls, until ctx ends.
