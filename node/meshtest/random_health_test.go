@@ -135,6 +135,9 @@ func (s *story) cannotRecord() bool {
 // checkUsers checks that listeners hear the host unless nodes are unreachable, and that a node names a problem if they do not.
 func (s *story) checkUsers(found []finding) {
 	now := time.Now()
+	if len(found) > 0 {
+		s.namedAt = now
+	}
 	_, excused := s.disturbed(period{now.Add(-rejoinMax), now}, unreachable)
 	for _, at := range s.members() {
 		running := at.Node().Running()
@@ -148,9 +151,7 @@ func (s *story) checkUsers(found []finding) {
 		if !excused && silent > rejoinMax {
 			s.t.Errorf("%s: the listener on %s has not heard the host for %v; health: %v", clock(now), at.ID, silent, found)
 		}
-		if harmed := silent >= harmMax || running && s.failingFor(at.ID) >= harmMax; harmed && len(found) > 0 {
-			s.namedAt = now
-		} else if harmed && now.Sub(s.namedAt) > rejoinMax && len(s.members()) > 1 {
+		if harmed := silent >= harmMax || running && s.failingFor(at.ID) >= harmMax; harmed && now.Sub(s.namedAt) > rejoinMax && len(s.members()) > 1 {
 			s.t.Errorf("%s: users on %s are harmed (no audio for %v), and no node names a problem", clock(now), at.ID, silent)
 		}
 	}

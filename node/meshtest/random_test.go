@@ -50,7 +50,7 @@ type story struct {
 	banned       *User
 	users        map[string]*User
 
-	namedAt time.Time // when a node last named a problem while users were harmed; owned by the test's goroutine
+	namedAt time.Time // when a node last named a problem; owned by the test's goroutine
 }
 
 // group is a set of goroutines that end together.
