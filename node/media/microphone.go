@@ -133,10 +133,9 @@ func (n *Session) hear(now time.Time, b []byte) {
 	} else {
 		payload, index, ok = m.switchSource(now, packet.SSRC, b, packet.Len)
 	}
-	if !ok {
+	if !ok || !n.markHeard(now) {
 		return
 	}
-	n.markHeard(now)
 	m.ssrc, m.arrived = packet.SSRC, now
 	m.count(time.Duration(n.server.clock.nanos(now)), index, packet.Timestamp)
 	var blocks [blocksMax]rtp.Block

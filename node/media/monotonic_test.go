@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rotunda/internal/clocktest"
+	"rotunda/node/media/ingest"
 	"rotunda/node/media/srtp"
 )
 
@@ -30,5 +31,18 @@ func TestClockStep(t *testing.T) {
 		if s.work(); !e.n.TimedOut() {
 			t.Errorf("step %v: a silent session does not time out", step)
 		}
+	}
+}
+
+func TestSpeakerIsNotRevivedAfterALongStop(t *testing.T) {
+	s, _ := still(t, nil, 1)
+	n, now := &Session{server: s, mic: &microphone{}}, time.Now()
+	n.markHeard(now)
+	n.up.Store(true)
+	if now = now.Add(ingest.LateMax); !n.markHeard(now) {
+		t.Error("a packet that keeps its time of speech is refused")
+	}
+	if now = now.Add(ingest.LateMax + time.Second); n.markHeard(now) || !n.paused(now, missedAfter) {
+		t.Error("a stale packet has revived the session")
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"rotunda"
 	"rotunda/node/internal/prefetch"
 	"rotunda/node/media/egress"
+	"rotunda/node/media/ingest"
 	"rotunda/node/media/rtp"
 	"rotunda/node/media/srtp"
 )
@@ -246,8 +247,15 @@ func (n *Session) LastHeard() time.Time {
 	return n.server.clock.origin.Add(time.Duration(n.heard.Load()))
 }
 
-// markHeard records the arrival of a packet from the client.
-func (n *Session) markHeard(now time.Time) { n.heard.Store(n.server.clock.nanos(now)) }
+// markHeard records the arrival of a packet from the client. It reports false for a speaker's session that has outlived its timeout
+// because this process was stopped. The packets that have waited in the socket are too old to keep their time of speech.
+func (n *Session) markHeard(now time.Time) (current bool) {
+	if n.mic != nil && n.paused(now, ingest.LateMax) && n.up.Load() {
+		return false
+	}
+	n.heard.Store(n.server.clock.nanos(now))
+	return true
+}
 
 // Close starts to end the session: it sends only a goodbye. It does not wait, and may be called twice.
 func (n *Session) Close() {

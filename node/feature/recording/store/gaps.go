@@ -156,25 +156,6 @@ func (l loss) gapOf(h hole, ended time.Time) Period {
 	return g
 }
 
-// hiddenGap returns the gap of an interruption that has left no hole, or an empty period. After a long pause, a node reads the first
-// packets that it has missed from its socket, and records them as new. Their numbers then make the pause look like a mute.
-func (l loss) hiddenGap(holes []hole, seconds map[int64]bool) Period {
-	const margin = 5e6 // how far those packets can move the timeline, in microseconds
-	occupied := func(from, until int64) bool {
-		for s := range seconds {
-			if s >= from/1e6 && s <= until/1e6 {
-				return true
-			}
-		}
-		return false
-	}
-	if l.Kind != interrupted || l.Until-l.From < 3*margin || slices.ContainsFunc(holes, func(h hole) bool { return h.contains((l.From + l.Until) / 2) }) ||
-		!occupied(l.From-margin, l.From) || occupied(l.From+1e6, l.Until-margin) || !occupied(l.Until-margin, l.Until) {
-		return Period{}
-	}
-	return Period{l.From - recoveryLead.Microseconds(), l.Until + recoveryLead.Microseconds()}
-}
-
 // recoveryGap returns the part of h in which audio is missing because of r. since is when the speaker could first be recorded.
 func recoveryGap(r room.Recovery, since time.Time, h hole) Period {
 	at, split := r.At.UnixMicro(), r.At.Add(-recoveryLead).UnixMicro()
@@ -220,14 +201,12 @@ type gapFinder struct {
 	holderLost bool // a holder was removed from the mesh before its audio was copied
 	runs       map[voice][]run
 	spans      map[voice][]run                  // the first and the last packet of each segment
-	seconds    map[voice]map[int64]bool         // the Unix times that have a packet
 	unread     map[voice]map[int]segment.Source // by index in the sources
 }
 
 // findGaps returns a gapFinder, and changes the sources so that it sees the packets that are read from them.
 func findGaps(room Room, sources []segment.Source) *gapFinder {
 	f := &gapFinder{room: room, runs: map[voice][]run{}, spans: map[voice][]run{}, unread: map[voice]map[int]segment.Source{}}
-	f.seconds = map[voice]map[int64]bool{}
 	for i, s := range sources {
 		if s.SSRC == premixSSRC {
 			continue
@@ -239,7 +218,7 @@ func findGaps(room Room, sources []segment.Source) *gapFinder {
 			runs := make([]run, len(packets))
 			for i, p := range packets {
 				seen := probedPacket{p.Origin, s.Epoch, p.Seq}
-				runs[i], f.seconds[v][p.Origin/1e6] = run{seen, seen}, true
+				runs[i] = run{seen, seen}
 			}
 			if runs = joinRuns(runs); len(runs) > 0 {
 				f.runs[v], f.spans[v] = append(f.runs[v], runs...), append(f.spans[v], run{runs[0].first, runs[len(runs)-1].last})
@@ -247,7 +226,7 @@ func findGaps(room Room, sources []segment.Source) *gapFinder {
 			return packets, err
 		}
 		if f.unread[v] == nil {
-			f.unread[v], f.seconds[v] = map[int]segment.Source{}, map[int64]bool{}
+			f.unread[v] = map[int]segment.Source{}
 		}
 		f.unread[v][i] = sources[i]
 	}
@@ -280,12 +259,9 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 		case l.Kind == misplaced:
 			all = append(all, l.Period)
 		default:
-			v := voice{l.SSRC, l.Language}
-			holes := f.holes(v)
-			for _, h := range holes {
+			for _, h := range f.holes(voice{l.SSRC, l.Language}) {
 				all = append(all, l.gapOf(h, f.room.EndedAt))
 			}
-			all = append(all, l.hiddenGap(holes, f.seconds[v]))
 		}
 	}
 	for v := range f.unread {

@@ -186,23 +186,6 @@ func TestGapsThatNoRecorderNotices(t *testing.T) {
 	}
 }
 
-func TestLongPauseIsAGapDespiteConsecutiveNumbers(t *testing.T) {
-	pause := loss{Kind: interrupted, Period: Period{25e6, 61e6}}
-	for _, c := range []struct {
-		name    string
-		seconds map[int64]bool
-		want    Period
-	}{
-		{"stale packets follow the pause", map[int64]bool{24: true, 60: true}, Period{23e6, 63e6}},
-		{"another holder has the audio", map[int64]bool{24: true, 40: true, 60: true}, Period{}},
-		{"the speaker is muted", map[int64]bool{24: true, 90: true}, Period{}},
-	} {
-		if got := pause.hiddenGap(nil, c.seconds); got != c.want {
-			t.Errorf("%s: the gap is %v, want %v", c.name, got, c.want)
-		}
-	}
-}
-
 func TestLaterSessionDoesNotHideADamagedSegment(t *testing.T) {
 	var packets []segment.Packet
 	for n := range 500 {
