@@ -7,6 +7,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
+	"rotunda/internal/wait"
 	"rotunda/node/config"
 	"rotunda/node/drain"
 	"rotunda/node/join"
@@ -41,11 +42,15 @@ func (n *Node) followSettings(ctx context.Context) error {
 	return n.shared.Follow(ctx, n.services.Load().log)
 }
 
+// removedLinger is how long a removed node keeps running, so that `rotunda remove` on the same machine sees the result.
+const removedLinger = time.Second
+
 // runDrain carries out drains until ctx ends or the node is to stop.
 func (n *Node) runDrain(ctx context.Context) error {
 	err := n.drain.Run(ctx)
 	if errors.Is(err, drain.ErrDrained) && n.drain.Removing() {
 		n.shared.Drained(ctx)
+		wait.Sleep(ctx, removedLinger)
 	}
 	return err
 }

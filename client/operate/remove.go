@@ -110,7 +110,7 @@ func (m Mesh) remove(ctx context.Context, id rotunda.NodeID, deadline time.Durat
 	}
 	if err == nil && n.State.Up() {
 		drained = n.State == rotunda.Alive // otherwise the drain is not this command's
-		err = m.drain(ctx, id, id == o.Self.ID, deadline)
+		err = m.drain(ctx, n, id == o.Self.ID, deadline)
 	} else if err == nil && !n.Edge && !lost.recordings {
 		m.printf("%s is not running. The other nodes replace its copies of recordings; `rotunda recordings list` shows them.", id)
 	}
@@ -195,7 +195,9 @@ func (m Mesh) release(ctx context.Context, n Node, urgent bool) error {
 }
 
 // drain moves a node's clients and recordings away, and waits until it has stopped.
-func (m Mesh) drain(ctx context.Context, id rotunda.NodeID, self bool, deadline time.Duration) error {
+func (m Mesh) drain(ctx context.Context, n Node, self bool, deadline time.Duration) error {
+	id := n.ID
+	unconfirmed := self && n.Fingerprint != "" // this node completes its own removal, just before it stops
 	m.printf("Moving the clients and recordings of %s to other nodes.", id)
 	request := admin.DrainRequest{Node: id, Deadline: deadline.String(), Force: m.AcceptLoss, Remove: true}
 	if _, err := call(ctx, m, admin.Drain, request); err != nil {
@@ -206,6 +208,10 @@ func (m Mesh) drain(ctx context.Context, id rotunda.NodeID, self bool, deadline 
 	var member rotunda.Member
 	var began, canceled bool
 	err := poll(ctx, deadline+applyTimeout, func() string {
+		if unconfirmed {
+			o, err := m.Stored(ctx)
+			unconfirmed = err != nil || slices.ContainsFunc(o.Nodes, func(listed settings.Node) bool { return listed.ID == id })
+		}
 		var err error
 		if member, err = m.member(ctx, id); err != nil && (!self || ctx.Err() != nil) {
 			return err.Error()
@@ -219,6 +225,9 @@ func (m Mesh) drain(ctx context.Context, id rotunda.NodeID, self bool, deadline 
 	if canceled {
 		return fmt.Errorf("%s stays in the mesh, because its drain was undone or it has recordings without another copy: "+
 			"see `rotunda recordings list`, and try a longer --deadline", id)
+	}
+	if err == nil && unconfirmed {
+		return fmt.Errorf("%s has stopped before it confirmed its removal: keep its disk, and repeat this command on another core node", id)
 	}
 	if err == nil && member.State == rotunda.Dead {
 		m.printf("warning: %s failed before its drain ended. Keep its disk until `rotunda recordings list` shows all recordings.", id)
