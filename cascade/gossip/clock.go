@@ -71,19 +71,20 @@ func (g *Gossip) peerClocks() clock.Peers {
 }
 
 // publishClocks stores the clock samples of the live core nodes for Correct and ClockSkew. A node that has lost all of them keeps
-// its last samples for as long as it lists the dead. The caller holds g.mu.
+// its last samples for as long as it lists them, because they may only be restarting. The caller holds g.mu.
 func (g *Gossip) publishClocks() {
 	var samples []clock.Sample
-	cores := 0
+	cores, listed := 0, false
 	for _, e := range g.sorted {
-		if !e.believed || e.edge || e.state() == rotunda.Left {
+		core := e.believed && !e.edge
+		if listed = listed || core; !core || e.state() == rotunda.Left {
 			continue
 		}
 		if cores++; e.clock != (clock.Sample{}) && e.state().Up() {
 			samples = append(samples, e.clock)
 		}
 	}
-	lost := len(samples) == 0 && cores > 0
+	lost := len(samples) == 0 && listed
 	if g.clocksLost.Store(lost); lost {
 		return
 	}

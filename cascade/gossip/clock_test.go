@@ -10,7 +10,7 @@ import (
 	"rotunda/internal/clocktest"
 )
 
-// A node whose clock is behind its peer's reports the skew and uses the peer's time until the peer leaves.
+// A node whose clock is behind its peer's reports the skew until the peer leaves, and keeps the peer's time.
 func TestClockFollowsPings(t *testing.T) {
 	t.Parallel() // the test mostly waits
 	ca := certtest.NewCA()
@@ -25,7 +25,10 @@ func TestClockFollowsPings(t *testing.T) {
 		return a.ClockSkew().Round(time.Second) == -10*time.Second && correction().Round(time.Second) == 10*time.Second
 	})
 	b.stop()
-	until(t, "a uses its own clock", func() bool { return a.ClockSkew() == 0 && correction() == 0 })
+	until(t, "a has no clock to compare with", func() bool { return a.sees("b", rotunda.Left)() && a.ClockSkew() == 0 })
+	if now := time.Now(); a.Correct(clocktest.Stepped(now, 2*time.Hour)).Sub(a.Correct(now)).Abs() > time.Second {
+		t.Error("the mesh's time follows a step of the last node's clock")
+	}
 }
 
 // A step of the local clock changes neither the mesh's time nor the durations that are measured with it.

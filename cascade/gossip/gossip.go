@@ -105,7 +105,7 @@ type Gossip struct {
 	started    time.Time                   // zero of the monotonic clock
 	clocks     atomic.Pointer[clock.Peers] // nil before the first sample
 	skewed     atomic.Bool                 // a skew was logged
-	clocksLost atomic.Bool                 // the samples in clocks are those of dead members
+	clocksLost atomic.Bool                 // the samples in clocks are those of members that are down
 
 	changed   chan struct{} // capacity 1; a token when Members has changed. Never closed
 	revoked   func(rotunda.NodeID) bool
