@@ -90,7 +90,7 @@ func (s *State) applySucceeded(e Event) {
 	if before.User == e.User || !s.stage[e.User].Role.OnStage() {
 		return // no log of ours says so; whatever another one says, there is one host
 	}
-	away := s.awayFrom()
+	away := later(s.awayFrom(), cmp.Or(s.HeldSince, e.At).Add(-s.Details.Policy.HostHold.Duration())) // the clock may have stepped since
 	s.promote(e)
 	switch e.Reason {
 	case SuccessionAway:
