@@ -116,7 +116,7 @@ func (s *Service) Problems() (all []string) {
 	}
 	own := s.ownKeys()
 	add(len(own) > 0 && state.Import == nil, "its own file replaces the mesh's %s: delete that setting, and use `rotunda rotate`", strings.Join(own, ", "))
-	if s.age() > gracePeriod {
+	if s.age() > gracePeriod && s.table.Load() != nil { // an edge's copy may be a minute old
 		add(state.Rotation != nil, "a rotation was interrupted: run `rotunda rotate %s`", state.Rotation)
 		for _, n := range state.Nodes {
 			add(n.Leaving, "a removal is not finished: run `rotunda remove %s`", n.ID)
