@@ -324,6 +324,28 @@ func TestReconnectingKeepsTheWindows(t *testing.T) {
 	}
 }
 
+// The program of a room without listeners starts with the first listener, whose decoder has received only silence.
+func TestProgramStartsWithinABlast(t *testing.T) {
+	for seed := range uint64(ceilingtest.Kinds) {
+		name, packets := ceilingtest.Blast(rand.New(rand.NewPCG(seed, 0)), int(seed), 50)
+		meter, monitor := new(ceiling.Meter), new(ceiling.Monitor)
+		var frames []*rotunda.Frame
+		for n, p := range slices.Repeat(packets, 5) {
+			frames = append(frames, frame(n, p))
+			monitor.Add(start, frames[n], meter.Measure(frames[n]))
+		}
+		for first := 150; first < 200; first++ {
+			limiter, played := new(ceiling.Group).NewLimiter(1, ""), [][]byte{{0xf8}}
+			for _, f := range frames[first:][:4] {
+				played = append(played, bytes.Clone(limiter.Limit(start, f).Payload))
+			}
+			if got := ceilingtest.Loudest(append(decode(played), make([]float32, pcm.Rate)...)); !got.Within(ceilingtest.Ceiling) {
+				t.Errorf("seed %d, %s, from frame %d: got %v", seed, name, first, got)
+			}
+		}
+	}
+}
+
 func TestNewHomeKeepsTheWindows(t *testing.T) {
 	// moved returns what is played if another node takes over at a frame.
 	moved := func(packets [][]byte, at int) (played [][]byte) {

@@ -48,6 +48,9 @@ func (l *Limiter) Limit(now time.Time, f *rotunda.Frame) *rotunda.Frame {
 		if l.state.out = l.group.earlier(&l.state.voice); f.Recent != 0 {
 			l.state.out.assume(powers[f.Recent], powers[f.Loudness])
 		}
+		if powers[f.Recent]*shortTerm > limits[1] { // a decoder that starts within a blast can play even a quiet frame far too loud
+			l.state.gain, l.state.began, l.state.in.recent = 1, l.state.out.newest, forgetFrames
+		}
 	}
 	s, v, power := l.state, &l.state.voice, powers[f.Loudness]
 	v.heard = now
