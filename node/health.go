@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/cascade/gossip"
 	"rotunda/control/api"
 	"rotunda/control/eventlog"
 	"rotunda/internal/dependency"
@@ -181,6 +182,9 @@ func (n *Node) Status() feature.Status {
 // publishHealth passes this node's health to gossip, and its view of the mesh to the metrics.
 func (n *Node) publishHealth(v health.View) {
 	n.forgetRemoved(v.Failed)
+	if n.mesh.GossipProblem() == gossip.OtherKey { // the node may have missed a rotation
+		n.shared.Wake()
+	}
 	now := time.Now()
 	h := rotunda.Health{Isolated: v.Isolated}
 	var silence map[rotunda.Region]int

@@ -65,6 +65,9 @@ func (g *Gossip) Problem() string {
 	return cmp.Or(d.moved, d.rejected)
 }
 
+// OtherKey is the Problem of a node whose gossip key the other nodes do not accept.
+const OtherKey = "the seeds use another gossip key: an invited node fetches it; otherwise copy gossip.key_file from one of them"
+
 const changeHost = "set host to the new address and restart the node (docs/operate/networks.md#change-a-nodes-address)"
 
 // explainRejection returns the likely cause of a failed join, or "" if no seed has rejected this node.
@@ -72,7 +75,7 @@ func (g *Gossip) explainRejection(err error, took time.Duration) string {
 	text := fmt.Sprint(err) // memberlist does not wrap errors
 	switch {
 	case strings.Contains(text, "keys could decrypt"):
-		return "the seeds use another gossip key: copy gossip.key_file from one of them"
+		return OtherKey
 	case took > dialTimeout: // a busy seed closes a stream too, but only after a timeout
 	case slices.ContainsFunc([]error{io.EOF, syscall.ECONNRESET, syscall.EPIPE}, func(e error) bool { return strings.Contains(text, e.Error()) }):
 		return fmt.Sprintf("the seeds close this node's gossip connections: check that their gossip.label is %q too", g.cfg.Label)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/cascade/gossip"
 	"rotunda/internal/problem"
 	"rotunda/node/admin"
 )
@@ -57,6 +58,8 @@ func (f finding) blamed() (c cause) {
 		return unreachable | logDown
 	case f.Kind == problem.Gossip && strings.Contains(f.Text, "address has changed"):
 		return dnsFails
+	case f.Text == gossip.OtherKey: // the node has missed a rotation
+		return unreachable
 	case f.Kind == problem.Settings:
 		return maintenance | diskFails
 	case f.Kind == problem.Dependency, f.Kind == problem.Maintenance, f.Kind == notReady:

@@ -124,6 +124,14 @@ func (s *Service) Reloaded(cfg config.Config) {
 	wait.Notify(s.wake)
 }
 
+// Wake makes the node look for a newer version now.
+func (s *Service) Wake() {
+	if s.cfg.Pool != nil {
+		s.cfg.Pool.Wake()
+	}
+	wait.Notify(s.wake)
+}
+
 // Run keeps the node's files current until ctx ends. It returns ErrRemoved if the node must stop.
 func (s *Service) Run(ctx context.Context) error {
 	var background sync.WaitGroup

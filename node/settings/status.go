@@ -140,10 +140,8 @@ func restartKeys(running, fresh config.Config) []string {
 func (s *Service) follow(o Order) Status {
 	status := s.status()
 	if o.Fetch.After(status.Time) {
-		if s.wanted.Store(&o.Fetch); s.cfg.Pool != nil {
-			s.cfg.Pool.Wake()
-		}
-		wait.Notify(s.wake)
+		s.wanted.Store(&o.Fetch)
+		s.Wake()
 	}
 	if o.Trust && !s.trusting.Load() && status.OldTrust {
 		wait.Notify(s.trust)
