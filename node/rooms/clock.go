@@ -119,7 +119,7 @@ const (
 // observeDelay records how late a timer fired and updates c.overloaded. While that flag is set, the rooms that use this
 // clock reduce their mixing work, so that the delay does not keep growing.
 func (c *clock) observeDelay(now time.Time, delay time.Duration) {
-	c.delay += (delay - c.delay) / delayWeight
+	c.delay += (min(delay, 8*delayMax) - c.delay) / delayWeight // one long stall is no overload
 	if c.delay > delayMax {
 		c.overloadedAt = now
 	}
