@@ -339,6 +339,9 @@ func TestProgramStartsWithinABlast(t *testing.T) {
 			for _, f := range frames[first:][:4] {
 				played = append(played, bytes.Clone(limiter.Limit(start, f).Payload))
 			}
+			if bytes.Equal(played[1], frames[first].Payload) && len(played[1]) > 2 {
+				t.Errorf("seed %d, %s: frame %d passes unchanged", seed, name, first)
+			}
 			if got := ceilingtest.Loudest(append(decode(played), make([]float32, pcm.Rate)...)); !got.Within(ceilingtest.Ceiling) {
 				t.Errorf("seed %d, %s, from frame %d: got %v", seed, name, first, got)
 			}
