@@ -25,6 +25,7 @@ type liveRecorder struct {
 func (l liveRecorder) Record(timeline func(time.Time) time.Time, s *room.State) rooms.FrameSink {
 	recorder, stage, now := l.store.Recorder(s.ID), recordingStage(l.now(), s), timeline(time.Now())
 	recorder.SetStage(stage)
+	recorder.SetTimes(now, l.now())
 	recorder.SetAudible(timeline, now.Add(min(rooms.RecordAfter, max(0, s.Recording.Since.Add(rooms.RecordAfter).Sub(l.now())))), s)
 	since := recorder.ConsentTimes(now, stage.Consenting)
 	return func(now time.Time, from *desired.Pull, f *rotunda.Frame, storable bool) {

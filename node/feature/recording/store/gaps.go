@@ -278,7 +278,7 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 			all = append(all, reversals(slices.Concat(runs, damagedRuns(v, losses)), f.room.RecordAfter)...)
 		}
 	}
-	for _, r := range f.room.Recoveries {
+	for _, r := range withLeads(f.room.Recoveries, losses) {
 		if r.Suspended {
 			all = append(all, f.suspension(r))
 		}
@@ -296,6 +296,20 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 		}
 	}
 	return f.room.editGaps(all)
+}
+
+// withLeads adds the other places on the room's timeline that a recovery may have, because the log's clock was set back.
+func withLeads(logged []room.Recovery, losses []loss) []room.Recovery {
+	all := slices.Clone(logged)
+	for _, l := range losses {
+		for _, r := range logged {
+			r.At = r.At.Add(time.Duration(l.Lead) * time.Microsecond)
+			if l.Kind == ahead && !r.Suspended && !r.Unmixed && r.At.Add(recoveryLead).UnixMicro() >= l.From {
+				all = append(all, r)
+			}
+		}
+	}
+	return all
 }
 
 // suspension returns the period in which the recording was suspended. If the clock was set back meanwhile, the log's second event is

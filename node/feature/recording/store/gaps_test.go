@@ -199,3 +199,16 @@ func TestLaterSessionDoesNotHideADamagedSegment(t *testing.T) {
 		}
 	}
 }
+
+func TestRecoveryIsFoundAfterTheClockWasSetBack(t *testing.T) {
+	m, payload := newMesh(t, "a"), tone(t, 450)
+	s, failed := m.stores["a"], time.UnixMicro(frames(500, 500).From)
+	s.talk(0, 100, payload)
+	s.Recorder(testRoom).SetTimes(failed, failed.Add(-time.Hour))
+	s.Stop(testRoom)
+	m.logged.EndedAt, m.logged.Recoveries = failed, []room.Recovery{{At: failed.Add(-time.Hour), Speakers: []rotunda.SSRC{1}, Dropped: true}}
+	m.logged.Recoveries[0].Since = time.UnixMicro(frames(0, 0).From)
+	if gaps, want := gapsAt(t, s), []Period{frames(100, 500)}; !slices.Equal(gaps, want) {
+		t.Errorf("gaps %v, want %v", gaps, want)
+	}
+}

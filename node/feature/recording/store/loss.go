@@ -26,6 +26,7 @@ const (
 	skipped     lossKind = "skipped"     // the speaker's sequence numbers skip the period
 	interrupted lossKind = "interrupted" // it crashed, stopped or stalled; the loss lasts until the speaker's next packet
 	misplaced   lossKind = "misplaced"   // it has the audio, but a wrong clock has stamped it
+	ahead       lossKind = "ahead"       // nothing is lost, but from here on the log's times are earlier than the audio's; it has no speaker
 )
 
 // A loss is a period in which one holder may lack a speaker's audio. It becomes a Gap unless another holder has that audio.
@@ -35,6 +36,7 @@ type loss struct {
 	Kind     lossKind     `json:"kind"`
 	Period
 	Epoch rotunda.Epoch `json:"epoch,omitempty"` // of a damaged segment; later sessions cannot replace its audio
+	Lead  int64         `json:"lead,omitempty"`  // for the kind ahead, in microseconds
 }
 
 // loss returns a loss of the segment's speaker.
@@ -55,7 +57,7 @@ func (p segmentInfo) interruptedAfter(packets []segment.Packet) loss {
 func joinLosses(lists ...[]loss) []loss {
 	all := slices.Concat(lists...)
 	source := func(a, b loss) int {
-		return cmp.Or(cmp.Compare(a.SSRC, b.SSRC), cmp.Compare(a.Language, b.Language), cmp.Compare(a.Kind, b.Kind))
+		return cmp.Or(cmp.Compare(a.SSRC, b.SSRC), cmp.Compare(a.Language, b.Language), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Lead, b.Lead))
 	}
 	slices.SortFunc(all, func(a, b loss) int { return cmp.Or(source(a, b), cmp.Compare(a.From, b.From)) })
 	for distance := int64(0); ; distance = 2*distance + frameMicros {
@@ -143,6 +145,16 @@ func (t *Recorder) watchStream(now time.Time, id labeledTrack, p *segment.Packet
 		t.disk.noteLoss(t.id, of.loss(misplaced, roomNow-time.Second.Microseconds(), roomNow))
 	}
 	t.lag, t.lagOf = lag, id.SSRC
+}
+
+// SetTimes compares the room's timeline with the time of the log's events, which is earlier after a clock was set back.
+func (t *Recorder) SetTimes(timeline, log time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if lead := timeline.Sub(log); lead > time.Second && (lead-t.lead).Abs() > time.Second {
+		t.lead = lead
+		t.disk.noteLoss(t.id, loss{Kind: ahead, Period: Period{timeline.UnixMicro(), timeline.UnixMicro() + frameMicros}, Lead: lead.Microseconds()})
+	}
 }
 
 // interrupt notes that the recorders have missed the audio from the given time until now, if their speakers were sending.
