@@ -105,7 +105,7 @@ func TestGapsOfALoss(t *testing.T) {
 			sources = append(sources, segment.Source{Track: segment.Track{SSRC: 1, Epoch: r.epoch}, Read: read})
 		}
 		r := Room{Speakers: map[rotunda.SSRC]bool{1: true}, EndedAt: time.UnixMicro(frames(0, 1000).Until)}
-		losses := []loss{{1, "", c.kind, frames(100, 300), 0}, {1, "es", lost, frames(0, 900), 0}, {2, "", lost, frames(0, 900), 0}}
+		losses := []loss{{1, "", c.kind, frames(100, 300), 0, 0}, {1, "es", lost, frames(0, 900), 0, 0}, {2, "", lost, frames(0, 900), 0, 0}}
 		if got := periodsOf(findGaps(r, sources).gaps("", losses)); !slices.Equal(got, c.want) {
 			t.Errorf("%s: gaps %v, want %v", name, got, c.want)
 		}
@@ -134,7 +134,7 @@ func TestJoinedLossesAreBoundedAndCoverAll(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var all []loss
 		for _, first := range rapid.SliceOfN(rapid.IntRange(0, 1e6), 0, 2*lossesMax).Draw(t, "starts") {
-			all = append(all, loss{rotunda.SSRC(1 + first%3), "", lost, frames(first, first+1+first%50), 0})
+			all = append(all, loss{rotunda.SSRC(1 + first%3), "", lost, frames(first, first+1+first%50), 0, 0})
 		}
 		joined := joinLosses(all)
 		if len(joined) > lossesMax || !slices.Equal(joinLosses(joined, all), joined) {
@@ -193,7 +193,7 @@ func TestLaterSessionDoesNotHideADamagedSegment(t *testing.T) {
 	}
 	for epoch, want := range map[rotunda.Epoch][]Period{1: nil, 2: {{frames(0, 0).From, frames(0, 300).Until + reconnectMax.Microseconds()}}} {
 		sources := []segment.Source{{Track: segment.Track{SSRC: 1, Epoch: epoch}, Read: func() ([]segment.Packet, error) { return packets, nil }}}
-		gaps := findGaps(Room{Speakers: map[rotunda.SSRC]bool{1: true}}, sources).gaps("", []loss{{1, "", lost, frames(100, 300), 1}})
+		gaps := findGaps(Room{Speakers: map[rotunda.SSRC]bool{1: true}}, sources).gaps("", []loss{{1, "", lost, frames(100, 300), 1, 0}})
 		if got := periodsOf(gaps); !slices.Equal(got, want) {
 			t.Errorf("with audio of epoch %d: gaps %v, want %v", epoch, got, want)
 		}

@@ -243,6 +243,9 @@ func (d *disk) examine(id rotunda.RoomID, g segmentFile) (checksum, error) {
 	if g.entry.closed() {
 		d.cfg.Logger.Warn("a recorded segment is damaged or missing", "file", path)
 		d.noteDamage(id, g.Epoch, g.loss(lost, g.Begun, sum.last+frameMicros))
+	} else if len(packets) == 0 && len(sealed) > waitingMax/16 { // a crash cannot explain that much, and the length is unknown
+		d.cfg.Logger.Warn("an unfinished recorded segment is damaged", "file", path)
+		d.noteDamage(id, g.Epoch, g.loss(lost, g.Begun, g.Begun+segmentDuration.Microseconds()))
 	} else if g.entry.open || !intact {
 		d.cfg.Logger.Warn("a recorded segment was not finished", "file", path)
 		d.noteDamage(id, g.Epoch, g.interruptedAfter(packets))
