@@ -88,10 +88,19 @@ func (s *story) findings() (found []finding) {
 			found = append(found, finding{at, problem.Problem{Kind: notReady, Text: err.Error()}})
 		}
 		for _, p := range health.Problems {
-			found = append(found, finding{at, p})
+			if !strings.Contains(p.Text, "clock has jumped") || !s.forgotClock(at) {
+				found = append(found, finding{at, p})
+			}
 		}
 	}
 	return found
+}
+
+// forgotClock reports whether a node has lost the stored time while its clock was wrong. It then cannot tell the correction from a jump.
+func (s *story) forgotClock(at *storyServer) bool {
+	s.history.mu.Lock()
+	defer s.history.mu.Unlock()
+	return len(s.offsets()) > 1 && slices.ContainsFunc(s.faults, func(f *fault) bool { return strings.HasSuffix(f.name, string(at.ID)+"/clock.json") })
 }
 
 func (s *story) wantHealthy(when string) {
