@@ -353,7 +353,13 @@ func (s *story) mayBeLost(at time.Time) bool {
 	return slices.ContainsFunc(s.faults, func(f *fault) bool {
 		switch {
 		case f.cause&diskFails != 0:
-			return period{f.from, f.to.Add(resumeWithin)}.contains(at)
+			suspended := period{f.from, f.to.Add(resumeWithin)}
+			for _, outage := range s.faults { // a node that does not run cannot notice the repair
+				if outage.cause&unreachable != 0 && outage.overlaps(suspended) {
+					suspended.to = later(suspended.to, outage.to.Add(resumeWithin))
+				}
+			}
+			return suspended.contains(at)
 		case f.cause&clockWrong != 0: // a node that starts with an earlier time than it had records over its audio
 			return slices.ContainsFunc(s.faults, func(outage *fault) bool {
 				ahead := f.offset > 0 && outage.effect().to.After(f.from) // a room's timeline keeps its lead until the restart
