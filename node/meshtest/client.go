@@ -320,10 +320,16 @@ const jitterMax = 60 * time.Millisecond
 // WantNoLoss checks that every frame has arrived exactly once and contained audio, and that the stream never paused.
 // Frames may arrive out of order, as they do when the cascade switches to a shorter path.
 func (l *Listener) WantNoLoss() {
+	l.user.mesh.t.Helper()
+	l.WantNoLossWithPause(jitterMax)
+}
+
+// WantNoLossWithPause is like WantNoLoss, with another limit for the interval between two packets.
+func (l *Listener) WantNoLossWithPause(limit time.Duration) {
 	t := l.user.mesh.t
 	t.Helper()
 	frames := l.take()
-	l.checkGap(frames, jitterMax)
+	l.checkGap(frames, limit)
 	first := frames[0].sequence
 	offset := func(f frame) int { return int(int16(f.sequence - first)) }
 	frames = slices.DeleteFunc(frames, func(f frame) bool { return offset(f) < 0 })

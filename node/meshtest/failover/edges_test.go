@@ -171,7 +171,10 @@ func TestEdgesWithoutCoreNodes(t *testing.T) {
 		time.Sleep(3 * time.Second)
 
 		heal := m.Partition(m.near, m.far)
-		time.Sleep(30 * time.Second)
+		time.Sleep(time.Second)
+		// Both of bob's paths may lead through core nodes. The mixer then delays one frame by 40 ms, and the listener's path changes too.
+		listener.WantNoLossWithPause(65 * time.Millisecond)
+		time.Sleep(29 * time.Second)
 		ada.Expect(http.StatusServiceUnavailable, "POST", "/v1/rooms", `{"title":"Another"}`)
 		cyd.At(m.near).Expect(http.StatusForbidden, "POST", meshtest.MutePath(room, ada), "")
 		ada.Expect(http.StatusOK, "POST", meshtest.MutePath(room, bob), "")

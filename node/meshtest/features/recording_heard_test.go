@@ -30,7 +30,7 @@ func TestRecordingFollowsTheHome(t *testing.T) {
 	})
 }
 
-// An edge is cut off for less time than a speaker's own outage needs to count as a gap. Its listener hears its speaker meanwhile.
+// An edge is cut off just long enough for its listener to hear its speaker directly.
 func TestSpeechAtACutOffEdgeIsAGap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -39,11 +39,13 @@ func TestSpeechAtACutOffEdgeIsAGap(t *testing.T) {
 		room := ada.CreateRoom()
 		ada.Expect(http.StatusOK, "POST", api.RoomPath(room, "/recording"), "")
 		ada.At(edge).Speak(room, 440)
-		m.Nth(0).Guest("bob").At(edge).Listen(room)
+		voice, heard := ada.AwaitSpeaker(room, ada).SSRC, m.Nth(0).Guest("bob").At(edge).Meter(room)
 		time.Sleep(5 * time.Second)
 
 		heal := m.Partition(edge)
-		time.Sleep(2800 * time.Millisecond)
+		time.Sleep(time.Second)
+		before := heard.Packets(voice)
+		m.Await("the edge plays its speaker", func() bool { return heard.Packets(voice) > before })
 		heal()
 		m.Await("the edge reports what it has played", func() bool { return m.LogContains(`"unmixed"`) })
 		ada.EndRoom(room)
