@@ -100,9 +100,16 @@ func (e *Endpoint) serveUplink(ctx context.Context, conn *quic.Conn) {
 	if err != nil || !peer.Edge {
 		return
 	}
-	for leaf := chain[0]; !e.cfg.Revoked(peer.ID); {
-		if leaf = e.unexpired(peer.ID, leaf); leaf == nil {
-			return
+	checked := e.proof.Load()
+	for leaf, trusted := chain[0], true; !e.cfg.Revoked(peer.ID); {
+		if p := e.proof.Load(); p != checked { // a rotation may have removed its CA
+			_, err := peerauth.Verify(chain, p.roots, time.Now(), x509.ExtKeyUsageClientAuth)
+			checked, trusted = p, err == nil
+		}
+		if !trusted || !time.Now().Before(leaf.NotAfter) {
+			if leaf = e.renewal(peer.ID, leaf); leaf == nil {
+				return
+			}
 		}
 		next, cancel := context.WithTimeout(ctx, time.Second)
 		s, err := conn.AcceptStream(next)
@@ -115,11 +122,8 @@ func (e *Endpoint) serveUplink(ctx context.Context, conn *quic.Conn) {
 	}
 }
 
-// unexpired returns leaf, or its renewal for the same key if leaf has expired. It returns nil if neither is valid.
-func (e *Endpoint) unexpired(id rotunda.NodeID, leaf *x509.Certificate) *x509.Certificate {
-	if time.Now().Before(leaf.NotAfter) {
-		return leaf
-	}
+// renewal returns the node's newest certificate if it is valid and has the key of leaf, and otherwise nil.
+func (e *Endpoint) renewal(id rotunda.NodeID, leaf *x509.Certificate) *x509.Certificate {
 	if e.cfg.Newest == nil {
 		return nil
 	}

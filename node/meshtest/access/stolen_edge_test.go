@@ -22,6 +22,7 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/cascade/gossip"
+	"rotunda/cascade/peerauth/certtest"
 	"rotunda/client/api"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
@@ -297,4 +298,19 @@ func (th *thief) tryFloods(p *meshtest.EdgePool) {
 	if !p.Permanent.Running() || p.Permanent.Logged("drain order received")+p.Permanent.Logged("more than one control log") > 0 {
 		th.t.Error("the core node obeyed a flood of the edge")
 	}
+}
+
+func TestNewCAEndsAStolenUplink(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p, ca := meshtest.StartEdgePool(t, 0), certtest.NewCA()
+		th, _ := stealEdge(t, p)
+		th.send(http.MethodHead, "/echo", "", nil)
+		noError(t, p.Permanent.Parts().Mesh.SetIdentity(ca.Node(th.core.Region, th.core.ID), ca.Roots()))
+		time.Sleep(2 * time.Second)
+		if res, err := th.uplink.Head("http://core/echo"); err == nil {
+			res.Body.Close()
+			t.Error("the uplink works although its CA is no longer trusted")
+		}
+	})
 }
