@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/cascade/gossip"
 	"rotunda/cascade/link"
 	"rotunda/cascade/peerauth"
 )
@@ -46,3 +47,8 @@ func (m *Mesh) DropExpired(now time.Time, refresh time.Duration) map[rotunda.Nod
 
 // GossipProblem describes why the other nodes reject this node or cannot reach it. It returns "" if no reason is known.
 func (m *Mesh) GossipProblem() string { return m.gossip.Problem() }
+
+// KeysDiffer reports whether the seeds refuse this node's gossip key, or a certificate was refused since the last call.
+func (m *Mesh) KeysDiffer() bool {
+	return m.endpoint.TakeMistrust() || m.gossip.Problem() == gossip.OtherKey
+}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/gossip"
 	"rotunda/control/api"
 	"rotunda/control/eventlog"
 	"rotunda/internal/dependency"
@@ -182,7 +181,7 @@ func (n *Node) Status() feature.Status {
 // publishHealth passes this node's health to gossip, and its view of the mesh to the metrics.
 func (n *Node) publishHealth(v health.View) {
 	n.forgetRemoved(v.Failed)
-	if n.mesh.GossipProblem() == gossip.OtherKey { // the node may have missed a rotation
+	if n.mesh.KeysDiffer() { // the node may have missed a rotation
 		n.shared.Wake()
 	}
 	now := time.Now()

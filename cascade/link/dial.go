@@ -42,7 +42,9 @@ func (e *Endpoint) dial(ctx context.Context, address string, secure *tls.Config,
 		if err == nil && len(addrs) > 1 {
 			e.worked.Add(address, to)
 		}
-		if isRefusal(err) {
+		if e.noteMistrust(err); err == nil { // in TLS 1.3, the peer refuses a certificate after the dial has returned
+			context.AfterFunc(conn.Context(), func() { e.noteMistrust(context.Cause(conn.Context())) })
+		} else if isRefusal(err) {
 			cancel(ErrBusy) // its other addresses lead to the same node
 		}
 		return conn, err
@@ -52,3 +54,12 @@ func (e *Endpoint) dial(ctx context.Context, address string, secure *tls.Config,
 	}
 	return conn, err
 }
+
+func (e *Endpoint) noteMistrust(err error) {
+	if t, ok := errors.AsType[*quic.TransportError](err); ok && t.ErrorCode.IsCryptoError() && !errors.Is(err, errSlower) {
+		e.mistrust.Store(true)
+	}
+}
+
+// TakeMistrust reports whether either end of a dial has refused the other's certificate since the last call.
+func (e *Endpoint) TakeMistrust() bool { return e.mistrust.Swap(false) }

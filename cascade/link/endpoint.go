@@ -99,6 +99,7 @@ type Endpoint struct {
 	fetches   chan struct{} // one token for each fetch that is being answered
 	links     links
 	proof     atomic.Pointer[proof]
+	mistrust  atomic.Bool // see TakeMistrust
 }
 
 // New makes an endpoint. It starts nothing.

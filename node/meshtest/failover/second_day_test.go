@@ -266,3 +266,21 @@ func TestMeshOfFilesKeepsCopying(t *testing.T) {
 		m.Await("the setting is copied", func() bool { return valueAt(t, invited, "limits.speakers") == "5" })
 	})
 }
+
+func TestEdgeThatMissedARotationReturns(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := startSite(t, 1, 1)
+		core, edge := s.cores[0], s.edges[0]
+		for _, kind := range []settings.Kind{settings.CA, settings.Gossip} {
+			heal := edge.Host().Cut(core.Host())
+			noError(t, core.Operate().Rotate(t.Context(), []settings.Kind{kind}, false))
+			heal()
+			healed := time.Now()
+			s.awaitAlive(0)
+			if s.Await("the edge is ready", edge.Node().Ready); time.Since(healed) > 10*time.Second {
+				t.Errorf("after a rotation of %s, the edge needed %v to return, want at most 10s", kind, time.Since(healed))
+			}
+		}
+	})
+}
