@@ -112,12 +112,18 @@ func (s *story) ban(ctx context.Context, at *storyServer) {
 
 // speak sends audio until ctx ends. It connects to a random node, with new habits, whenever its session has ended.
 func (s *story) speak(ctx context.Context, r *rand.Rand, p *storySpeaker) {
+	tried := map[*storyServer]bool{} // like a real client, the speaker tries the other nodes before one that has failed
 	for wait.Sleep(ctx, time.Second) {
-		at, from := pick(r, slices.DeleteFunc(s.members(), (*storyServer).isLeaving)), time.Now()
+		nodes := slices.DeleteFunc(s.members(), (*storyServer).isLeaving)
+		if !slices.ContainsFunc(nodes, func(at *storyServer) bool { return !tried[at] }) {
+			clear(tried)
+		}
+		at, from := pick(r, slices.DeleteFunc(nodes, func(at *storyServer) bool { return tried[at] })), time.Now()
 		publisher, err := s.publish(ctx, p.User, at)
-		if err != nil {
+		if tried[at] = true; err != nil {
 			continue
 		}
+		clear(tried)
 		var habits Habits // the host's audio is the reference for the other checks
 		if p != s.host {
 			habits = RandomHabits(r)
