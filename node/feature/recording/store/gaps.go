@@ -9,6 +9,7 @@ import (
 	"rotunda"
 	"rotunda/control/room"
 	"rotunda/node/feature/recording/segment"
+	"rotunda/node/media/ingest"
 )
 
 const (
@@ -280,7 +281,7 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 	}
 	for _, r := range withLeads(f.room.Recoveries, losses) {
 		if r.Suspended {
-			all = append(all, f.suspension(r))
+			all = append(all, f.withDelayed(f.suspension(r)))
 		}
 		for _, ssrc := range r.Speakers {
 			if !f.room.Speakers[ssrc] {
@@ -324,6 +325,19 @@ func (f *gapFinder) suspension(r room.Recovery) Period {
 		for _, h := range f.holes(v) {
 			if h.contains(r.Since.Add(recoveryLead).UnixMicro()) && h.after.origin != 0 && (h.Until < p.Until || p.Until == p.From) {
 				p.Until = h.Until
+			}
+		}
+	}
+	return p
+}
+
+// withDelayed extends a suspension to the audio that was spoken before it, and may have arrived during it.
+func (f *gapFinder) withDelayed(p Period) Period {
+	since := p.From
+	for v := range f.unread {
+		for _, h := range f.holes(v) {
+			if h.contains(since) && since-h.From < ingest.LateMax.Microseconds() {
+				p.From = min(p.From, h.From)
 			}
 		}
 	}
