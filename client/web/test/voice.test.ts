@@ -155,6 +155,24 @@ test("discarded speech is not uploaded with a later outage", async () => {
   assert.deepEqual([world.uploads.length, world.uploads.every(({ spoken }) => spoken > discarded)], [200, true]);
 });
 
+test("discarded speech is not uploaded when the readings of the node's clock differ", async () => {
+  const world = await onAir();
+  const { shown } = world.session;
+  world.latency = 60;
+  await outage(world, 5_000);
+  world.latency = 120;
+  for (const stalled of [true, false]) shown.set({ stalled }); // the client asks again, and finds more packets at the outage's start
+  await world.pass(3_000);
+  shown.value.resolveUnsent?.(false);
+  const discarded = Date.now();
+  world.latency = 0;
+  await world.pass(1_000);
+  await outage(world, 4_000);
+  shown.value.resolveUnsent?.(true);
+  await world.pass(1_000);
+  assert.deepEqual([world.uploads.length, world.uploads.filter(({ spoken }) => spoken <= discarded).length], [200, 0]);
+});
+
 test("speech is offered however briefly the page said that it was kept", async () => {
   let kept = 0;
   for (const ms of [1_800, 2_000, 2_200]) {

@@ -16,8 +16,6 @@ const retryMs = 2_000;
 const batchMax = 200;
 /** The clock is read this often, and the fastest response counts. */
 const clockSamples = 3;
-/** Two readings of the clock may differ by this much, which would move neighbouring packets into a discarded period. */
-const clockErrorMs = 500;
 const packetsPerSecond = 50;
 
 type Answer = Schema<"BackfillBody">;
@@ -46,6 +44,9 @@ class Uploader {
   readonly #audio = new SentAudio();
   #offered: SentPacket[] = [];
   #approved: SentPacket[] = [];
+  // These two use the node's clock. Each reading of that clock differs, which would move neighbouring packets into a discarded period.
+  #offeredUntil = 0; // the end of the last period that was offered
+  #discardedUntil = 0;
   #outage = -Infinity; // when audio last failed to arrive, unless it has been offered since
   #offset = 0; // of the node's clock; it includes the way to the node, as the times of live packets do
   #origin = Date.now() - performance.now();
@@ -100,9 +101,8 @@ class Uploader {
   }
 
   readonly #resolve = (add: boolean): void => {
-    const end = (this.#offered.at(-1)?.at ?? -Infinity) + clockErrorMs;
     if (add) this.#approved.push(...this.#offered);
-    else this.#audio.take((at) => at < end);
+    else this.#discardedUntil = this.#offeredUntil;
     this.#offer([]);
   };
 
@@ -135,6 +135,8 @@ class Uploader {
     }
     this.#offset = offset;
     if (outage === this.#outage) this.#outage = -Infinity;
+    this.#audio.take((at) => at + offset < this.#discardedUntil);
+    this.#offeredUntil = missing.at(-1)?.until ?? this.#offeredUntil;
     this.#offered.push(...this.#audio.take((at) => missing.some(({ from, until }) => at + offset >= from && at + offset < until)));
     if (this.#ask) this.#offer(this.#offered);
     else this.#resolve(true);
