@@ -38,6 +38,7 @@ export class BackgroundRoom {
     }
     this.state.set({ room: "", session: null });
     return () => {
+      if (this.#notify !== notify) return session.close(); // the next room's effect has run before this cleanup
       this.#notify = this.#notifyInBackground;
       if (!session.shown.value.joined) return session.close();
       session.closeMicrophone();
