@@ -684,6 +684,15 @@ describe("expected wait", () => {
     assert.equal(wait({ waiting: 0, eachSeconds: 40, since: null, nextAt: null }, 1), 40);
     assert.equal(wait({ waiting: 1, eachSeconds: 30, since: ago(9 * 3600) }, 1), 4 * 3600);
   });
+  test("falls by only one place when a slow answer arrives", () => {
+    const mean = (7 * 20 + 180) / 8;
+    assert.equal(wait({ waiting: 20, eachSeconds: 20, since: ago(180) }, 20), 20 * mean);
+    assert.equal(wait({ waiting: 19, eachSeconds: mean, since: ago(0) }, 19), 19 * mean);
+  });
+  test("follows a turn that the queue's summary does not have yet", () => {
+    const view = asView({ id: "k3", seq: 1, queue: { waiting: 0, eachSeconds: 1 }, rotation: { turnSeconds: 600, until: ago(-590) } });
+    assert.equal(expectedWait(view, 2, now), 1190);
+  });
   test("is what is left of this turn and the turns before", () => {
     assert.equal(wait({ waiting: 2, eachSeconds: 60, since: ago(20), nextAt: ago(-39) }, 3), 159);
     assert.equal(wait({ waiting: 2, eachSeconds: 60, since: ago(20), nextAt: ago(1) }, 1), 0, "the turn is about to end");

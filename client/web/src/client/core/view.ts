@@ -282,17 +282,22 @@ export function beginsTurn(before: View, after: View, user: string | undefined):
 
 /** Longest time that counts of somebody who waits already, in seconds: the host is elsewhere. */
 const waitedMax = 4 * 3600;
+/** eachSeconds is the mean of this many answers. */
+const answersAveraged = 8;
 
 /**
  * expectedWait is how many seconds the one at a place of the queue, from 1, may still wait; undefined where nothing is known.
- * The rule is that of the room's record (control/room, Wait.Expected).
+ * An overdue answer counts as one sample of the node's mean, so that the estimate neither soars before that answer nor collapses after it.
  */
-export function expectedWait(view: Pick<View, "queue">, place: number, now: number): number | undefined {
-  const { eachSeconds, since, nextAt } = view.queue ?? {};
+export function expectedWait({ queue, rotation }: Pick<View, "queue" | "rotation">, place: number, now: number): number | undefined {
+  // The queue's summary arrives later than the start of a turn.
+  const nextAt = rotation?.until ?? queue?.nextAt;
+  const eachSeconds = rotation?.until && !queue?.nextAt ? rotation.turnSeconds : queue?.eachSeconds;
+  const since = queue?.since;
   if (eachSeconds === undefined || eachSeconds === null || place < 1) return undefined;
   if (nextAt) return Math.max(0, Date.parse(nextAt) - now) / 1000 + (place - 1) * eachSeconds;
   const waited = since ? Math.min((now - Date.parse(since)) / 1000, waitedMax) : 0;
-  return place * Math.max(eachSeconds, waited);
+  return Math.max(waited, place * (eachSeconds + Math.max(0, waited - eachSeconds) / answersAveraged));
 }
 
 /** pins lists the links in the order in which everybody sees them, those that wait for a host last. */

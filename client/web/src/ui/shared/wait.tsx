@@ -6,14 +6,16 @@ import { useNow } from "./hooks.ts";
 import { Hand } from "./icons.tsx";
 
 /** Wait is how long somebody at a place of the queue may have to wait, in whole minutes; nothing where nothing is known. */
-export function Wait({ view, place }: { view: Pick<View, "queue">; place: number }): JSX.Element | null {
+export function Wait({ view, place }: { view: Pick<View, "queue" | "rotation">; place: number }): JSX.Element | null {
   const now = useNow(10_000);
   const seconds = expectedWait(view, place, now);
-  return seconds === undefined ? null : <> {text.room.wait({ n: Math.max(1, Math.ceil(seconds / 60)) })}</>;
+  if (seconds === undefined) return null;
+  const step = seconds > 300 && !view.rotation && !view.queue?.nextAt ? 5 : 1; // only timed turns predict a long wait to the minute
+  return <> {text.room.wait({ n: Math.max(1, Math.ceil(seconds / 60 / step) * step) })}</>;
 }
 
 /** Waiting is the busy signal: how many wait for the stage, and how long the last of them may have to. */
-export function Waiting({ view }: { view: Pick<View, "state" | "queue"> }): JSX.Element | null {
+export function Waiting({ view }: { view: Pick<View, "state" | "queue" | "rotation"> }): JSX.Element | null {
   const n = view.queue?.waiting ?? 0;
   if (view.state !== "live" || n === 0) return null;
   return (
