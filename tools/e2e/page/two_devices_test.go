@@ -47,7 +47,7 @@ func TestOnePersonTwoDevices(t *testing.T) {
 	phone, laptop := openBrowser(t, "Phone", bobsVoice.record(t)), openBrowser(t, "Laptop", bobsVoice.record(t))
 	for i, p := range []*page{phone, laptop} {
 		p.first(holdableOffers)
-		p.open(mesh.URLs[1+i] + "/r/" + room + "?token=" + given)
+		p.open(mesh.URLs[1+i] + "/r/" + room + "?raw&token=" + given) // a noise filter would remove the tone, and silence has few packets
 		p.press("Go on stage")
 		p.speaksUp()
 		p.run(`!location.href.includes("token")`)

@@ -48,8 +48,8 @@ export function Notices(props: NoticeProps): JSX.Element {
       {crowded(sound) && <p>{positionOf(sound) > 0 ? text.refused.inLine({ position: positionOf(sound) }) : text.refused.wait}</p>}
       {view.heldUntil && <p>{text.room.held({ when: when(view.heldUntil, now) })}</p>}
       {joined && (speaks || view.rotation) && <EvidenceNotice session={session} />}
-      {later && <later.SpeakerAdvice {...props} />}
       {state && <p>{state}</p>}
+      {later && <later.SpeakerAdvice {...props} />}
       {talking && <p>{text.room.mutedHint}</p>}
       {host && <host.HearingWarning session={session} />}
       {host && <host.RaidNotice {...props} />}
