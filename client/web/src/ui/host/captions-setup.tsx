@@ -6,7 +6,7 @@ import type { Session } from "../../client/room/session.ts";
 import { explain } from "../../text/explain.ts";
 import { text } from "../../text/text.ts";
 import { spoken } from "./details.tsx";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useBusy } from "../shared/hooks.ts";
 import { lastingRole } from "../shared/ownership.ts";
 import { RevokedNote } from "./revoked-note.tsx";
@@ -98,15 +98,17 @@ function CaptionURL({ session, view }: { session: Session; view: View }): JSX.El
   const create = () => void run(async () => setURL((await session.api.send<{ url: string }>("POST", "/captions/url")).url));
   return (
     <div class="share-link">
-      {url === "" ? <h3>{text.captions.url}</h3> : <Link label={text.captions.url} url={url} title={view.title} />}
+      {url === "" ? <h3>{text.captions.url}</h3> : <Link label={text.captions.url} url={url} title={view.title} main />}
       <RevokedNote view={view} link="captionUrl" />
       <p class="soft fine">{text.captions.urlLead}</p>
       {exists && <p class="soft fine">{text.captions.once}</p>}
       <div class="actions start">
         {url === "" && mayCreate && (
-          <button type="button" class="plain" disabled={busy} onClick={create}>
-            {text.captions.create}
-          </button>
+          <Footer>
+            <button type="button" class="plain" disabled={busy} onClick={create}>
+              {text.captions.create}
+            </button>
+          </Footer>
         )}
         {exists && (
           <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.revokeCaptionUrl())}>

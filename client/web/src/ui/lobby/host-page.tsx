@@ -10,7 +10,7 @@ import { Avatar } from "../shared/avatar.tsx";
 import { Bio } from "../shared/bio.tsx";
 import { FollowerCount } from "./followers.tsx";
 import { Cards } from "./cards.tsx";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { FollowButton } from "../shared/follow.tsx";
 import { useApp, useCopy, useStore, useTitle } from "../shared/hooks.ts";
 import { Back, Calendar, Copy, Pencil, Play, Share } from "../shared/icons.tsx";
@@ -102,7 +102,7 @@ export function HostPage({ segment }: { segment: string }): JSX.Element {
       <Player />
       {host && sheet === "share" && (
         <Dialog title={text.hostPage.share} close={close}>
-          <Link label={name} url={link} title={name} />
+          <Link label={name} url={link} title={name} main />
           <QR url={link} />
         </Dialog>
       )}
@@ -234,18 +234,18 @@ function FeedSheet({
       <p class="link-text" dir="ltr">
         {url}
       </p>
-      <div class="actions start">
+      <Footer>
         {calendar && (
           <a class="primary host-subscribe" href={url.replace(/^https?:/, "webcal:")}>
             <Calendar />
             {text.hostPage.subscribe}
           </a>
         )}
-        <button type="button" class="plain" onClick={() => void copy(url)}>
+        <button type="button" class={calendar ? "plain" : "primary"} onClick={() => void copy(url)}>
           <Copy />
           {text.share.copy}
         </button>
-      </div>
+      </Footer>
       {children}
     </Dialog>
   );

@@ -1,7 +1,9 @@
 import type { JSX } from "preact";
+import { useId } from "preact/hooks";
 import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { count, text } from "../../text/text.ts";
+import { Footer } from "../shared/dialog.tsx";
 import { useDraft } from "../shared/draft.ts";
 import { useApp } from "../shared/hooks.ts";
 import { NameField } from "../shared/name.tsx";
@@ -14,6 +16,7 @@ const questionMax = 280;
 export function AskForm({ session, view }: { session: Session; view: View }): JSX.Element {
   const app = useApp();
   const [{ words, anonymous, name }, change] = useDraft(`question ${view.id}`, () => ({ words: "", anonymous: false, name: app.lastName }));
+  const form = useId();
   const [busy, run] = useAction();
   if ((view.questions?.policy ?? "off") === "off") return <p class="soft">{text.questions.off}</p>;
   const stranger = session.me === undefined || app.unnamed;
@@ -31,7 +34,7 @@ export function AskForm({ session, view }: { session: Session; view: View }): JS
     });
   };
   return (
-    <form class="ask-form" onSubmit={submit}>
+    <form id={form} class="ask-form" onSubmit={submit}>
       <label class="field">
         <span>{text.questions.yours}</span>
         <textarea
@@ -57,9 +60,11 @@ export function AskForm({ session, view }: { session: Session; view: View }): JS
           <small class="soft">{text.questions.hideNameLead}</small>
         </span>
       </label>
-      <button type="submit" class="primary" aria-busy={busy}>
-        {text.questions.send}
-      </button>
+      <Footer>
+        <button type="submit" form={form} class="primary" aria-busy={busy}>
+          {text.questions.send}
+        </button>
+      </Footer>
     </form>
   );
 }

@@ -4,7 +4,7 @@ import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text, when } from "../../text/text.ts";
 import { Farewell } from "../shared/farewell.tsx";
-import { useBusy, useLater } from "../shared/hooks.ts";
+import { useLater } from "../shared/hooks.ts";
 import { ownerOf } from "../shared/ownership.ts";
 
 /** Ended is the screen of an ended room. If the user may play its recording, it is the replay page. The host also sees a summary and can erase the room. */
@@ -32,7 +32,7 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
       {next && <next.EndedQuestions session={session} view={view} />}
       {deleted && (owns || !offered) && <p class="soft">{text.recording.dropped}</p>}
       {!playable && speaks && <Voice session={session} room={view.id} />}
-      {!playable && ownerOf(view) === session.me && <Erase session={session} />}
+      {!playable && ownerOf(view) === session.me && summary && <summary.Erase session={session} />}
     </>
   );
   if (view.cancelled)
@@ -64,32 +64,4 @@ function useEver(condition: boolean): boolean {
 export function Voice(props: { session: Session; room: string }): JSX.Element | null {
   const part = useLater(true, () => import("../room/withdraw.tsx"));
   return part && <part.WithdrawAfter {...props} />;
-}
-
-function Erase({ session }: { session: Session }): JSX.Element {
-  const [asking, setAsking] = useState(false);
-  const [busy, run] = useBusy();
-  if (!asking) {
-    return (
-      <button type="button" class="plain" onClick={() => setAsking(true)}>
-        {text.gone.erase}
-      </button>
-    );
-  }
-  const erase = () => void run(() => session.api.erase()).then((done) => done && session.shown.set({ gone: "erased" }));
-  return (
-    <section class="danger-zone" aria-labelledby="erasing">
-      <h2 id="erasing">{text.gone.eraseTitle}</h2>
-      <p class="soft">{text.gone.eraseLead}</p>
-      <p class="soft">{text.report.remains}</p>
-      <div class="actions">
-        <button type="button" class="plain" onClick={() => setAsking(false)}>
-          {text.gone.eraseKeep}
-        </button>
-        <button type="button" class="danger" disabled={busy} onClick={erase}>
-          {text.gone.eraseConfirm}
-        </button>
-      </div>
-    </section>
-  );
 }

@@ -9,6 +9,8 @@ import { useApp } from "../shared/hooks.ts";
 import { TalkList } from "../host/moderation-log.tsx";
 import { usePolls, useQuestions } from "../questions/use-questions.ts";
 
+export { Erase } from "./erase.tsx";
+
 /** When to refetch an ended room, in ms. Its home retries for a minute to report the final talk times. */
 const refetchDelays = [500, 2_000, 5_000, 15_000, 65_000];
 

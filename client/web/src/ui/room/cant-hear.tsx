@@ -6,7 +6,7 @@ import { choosesOutput } from "../../client/media/platform.ts";
 import { voiceOf } from "../../client/room/session-state.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { Play, Sliders } from "../shared/icons.tsx";
 import { ConnectionDetails } from "./connection.tsx";
@@ -99,9 +99,11 @@ function Playback({ session, close }: { session: Session; close: () => void }): 
       </div>
       <div class="actions start">
         {diagnosis?.verdict === "blocked" && (
-          <button type="button" class="primary" onClick={() => session.unlock()}>
-            {words.unblock}
-          </button>
+          <Footer>
+            <button type="button" class="primary" onClick={() => session.unlock()}>
+              {words.unblock}
+            </button>
+          </Footer>
         )}
         <button type="button" class="plain" onClick={() => void app.attempt(play)}>
           <Play />

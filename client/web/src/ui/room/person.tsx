@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from "preact";
-import { useEffect, useId, useState } from "preact/hooks";
+import { useEffect, useId, useRef, useState } from "preact/hooks";
 import type { Role, View } from "../../client/core/view.ts";
 import { moderates, onStage, outranks, roleOf } from "../../client/core/view.ts";
 import { setsVolume } from "../../client/media/platform.ts";
@@ -58,7 +58,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
   const reporting = !self && session.me !== undefined && <MenuItem icon={<Flag />} label={text.person.report} onClick={report} />;
   const personal = (
     <>
-      {follow && <FollowButton host={person.user} name={person.name} speaker={role !== "host"} />}
+      {follow && <FollowButton host={person.user} name={person.name} speaker={role !== "host"} plain />}
       {joined && !self && onStage(role) && setsVolume() && <Loudness session={session} user={person.user} />}
     </>
   );
@@ -224,6 +224,8 @@ function Because(props: { label: string; act: (reason: string) => Promise<unknow
   const [expanded, setExpanded] = useState(false);
   const [busy, run] = useBusy();
   const form = useId();
+  const field = useRef<HTMLInputElement>(null);
+  useEffect(() => void (expanded && field.current?.scrollIntoView({ block: "center" })), [expanded]); // the new footer may cover it
   const submit = (event: Event) => {
     event.preventDefault();
     void run(() => props.act(reason.trim())).then((done) => done && props.close());
@@ -234,7 +236,7 @@ function Because(props: { label: string; act: (reason: string) => Promise<unknow
       <form id={form} class="form" onSubmit={submit}>
         <label class="field">
           <span>{text.person.warnReason}</span>
-          <input required maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
+          <input ref={field} required maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
         </label>
         {props.children}
       </form>

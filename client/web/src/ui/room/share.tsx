@@ -9,7 +9,7 @@ import type { Session } from "../../client/room/session.ts";
 import "../../style/share.css";
 import { text } from "../../text/text.ts";
 import { Admission, freshKey, useInvitation } from "../host/admission.tsx";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useBusy, useCopy } from "../shared/hooks.ts";
 import { Copy, Share } from "../shared/icons.tsx";
 import { RevokedNote } from "../host/revoked-note.tsx";
@@ -24,7 +24,7 @@ export function ShareSheet({ session, view, close }: { session: Session; view: V
   const listeners = invitation || linkOf(origin, view.id);
   return (
     <Dialog title={text.share.title} close={close}>
-      <Link label={invitation ? text.admission.invitation : text.share.listeners} url={listeners} title={view.title} />
+      <Link label={invitation ? text.admission.invitation : text.share.listeners} url={listeners} title={view.title} main named={invites} />
       {view.visibility === "private" && invitation === "" && <p class="soft fine">{text.admission.closed}</p>}
       {moderates(lastingRole(session)) && view.visibility && <Admission session={session} view={view} invitation={invitation} />}
       <QR url={listeners} />
@@ -80,27 +80,46 @@ export function useSend(): (title: string, url: string) => Promise<void> {
   };
 }
 
-export function Link({ label, url, title, heading: Heading = "h3" }: { label: string; url: string; title: string; heading?: "h2" | "h3" }): JSX.Element {
+interface LinkProps {
+  label: string;
+  url: string;
+  title: string;
+  main?: boolean; // the buttons are in the dialog's footer
+  named?: boolean; // the footer repeats the label, because the dialog has another link
+}
+
+/** Link shows a URL with buttons that copy and send it. */
+export function Link({ label, url, title, main, named }: LinkProps): JSX.Element {
   const copy = useCopy();
   const send = useSend();
+  const buttons = (
+    <>
+      <button type="button" class={main ? "primary" : "plain"} onClick={() => void copy(url)}>
+        <Copy />
+        {text.share.copy}
+      </button>
+      {"share" in navigator && (
+        <button type="button" class="plain" onClick={() => void send(title, url)}>
+          <Share />
+          {text.share.send}
+        </button>
+      )}
+    </>
+  );
   return (
     <section class="share-link" aria-label={label}>
-      <Heading>{label}</Heading>
+      <h3>{label}</h3>
       <p class="link-text" dir="ltr">
         {url}
       </p>
-      <div class="actions start">
-        <button type="button" class="plain" onClick={() => void copy(url)}>
-          <Copy />
-          {text.share.copy}
-        </button>
-        {"share" in navigator && (
-          <button type="button" class="plain" onClick={() => void send(title, url)}>
-            <Share />
-            {text.share.send}
-          </button>
-        )}
-      </div>
+      {main ? (
+        <Footer>
+          {named && <small class="footer-label">{label}</small>}
+          {buttons}
+        </Footer>
+      ) : (
+        <div class="actions start">{buttons}</div>
+      )}
     </section>
   );
 }

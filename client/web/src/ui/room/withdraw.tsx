@@ -50,7 +50,7 @@ export function Withdraw({ session, room, removed }: { session: Session; room: s
           <p class="soft">{text.report.remains}</p>
           <Footer>
             <button type="button" class="plain" onClick={() => setAsking(false)}>
-              {text.gone.eraseKeep}
+              {text.create.cancel}
             </button>
             <button type="button" class="danger" disabled={busy} onClick={() => void remove()}>
               {text.gone.eraseConfirm}

@@ -28,10 +28,10 @@ export function TransferSheet({ close }: { close: () => void }): JSX.Element {
   return (
     <Dialog title={text.devices.add} close={close}>
       <div class="transfer-code">
-        <p>{text.devices.addLead}</p>
-        {link && <QR url={link} />}
         {made && <p class="transfer-warning">{link ? text.devices.secret : text.devices.invalid}</p>}
-        <div class="actions centred">
+        {link && <QR url={link} />}
+        <p>{text.devices.addLead}</p>
+        <Footer>
           {link && (
             <button type="button" class="primary" onClick={() => void copy(link)}>
               <Copy />
@@ -41,7 +41,7 @@ export function TransferSheet({ close }: { close: () => void }): JSX.Element {
           <button type="button" class="plain" disabled={busy} onClick={make}>
             {text.devices.again}
           </button>
-        </div>
+        </Footer>
       </div>
     </Dialog>
   );

@@ -8,7 +8,7 @@ import { hasStorage, readStored, store } from "../../client/room/storage.ts";
 import "../../style/devices.css";
 import { withoutMarks } from "../../text/marks.ts";
 import { locale, text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useApp, useBusy, useCopy, useStore } from "../shared/hooks.ts";
 import { Copy } from "../shared/icons.tsx";
 import { saveFile } from "../shared/save-file.ts";
@@ -96,9 +96,11 @@ export function RecoverySheet({ close }: { close: () => void }): JSX.Element {
           <p class="transfer-warning">{text.recovery.exists({ time: new Date(created).toLocaleString(locale, { dateStyle: "long", timeStyle: "short" }) })}</p>
         )}
         {!key && (
-          <button type="button" class="plain" disabled={busy} onClick={() => void run(created ? create : load)}>
-            {created ? text.recovery.replace : text.recovery.get}
-          </button>
+          <Footer>
+            <button type="button" class="plain" disabled={busy} onClick={() => void run(created ? create : load)}>
+              {created ? text.recovery.replace : text.recovery.get}
+            </button>
+          </Footer>
         )}
       </div>
     </Dialog>
@@ -137,7 +139,7 @@ function RecoveryLink({ secret }: { secret: string }): JSX.Element {
         <input readOnly dir="ltr" autocomplete="off" spellcheck={false} value={link} onFocus={(event) => event.currentTarget.select()} onCopy={saved} />
       </label>
       <p class="transfer-warning">{text.recovery.secret}</p>
-      <div class="actions centred">
+      <Footer>
         <button type="button" class="primary" onClick={() => void copy(link).then(saved)}>
           <Copy />
           {text.share.copy}
@@ -145,7 +147,7 @@ function RecoveryLink({ secret }: { secret: string }): JSX.Element {
         <button type="button" class="plain" onClick={download}>
           {text.recovery.download}
         </button>
-      </div>
+      </Footer>
     </>
   );
 }

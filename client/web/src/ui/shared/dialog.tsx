@@ -9,12 +9,12 @@ import { OwnMicrophone } from "./own-microphone.tsx";
 /** GoBack holds the function that returns to the dialog from which the next one was opened. */
 export const GoBack = createContext<(() => void) | undefined>(undefined);
 
-const FooterElement = createContext<HTMLElement | null>(null);
+const FooterElement = createContext<HTMLElement | null | undefined>(undefined);
 
-/** Footer renders buttons below the scrolling content of the enclosing dialog. A submit button must name its form. */
+/** Footer renders buttons below the scrolling content of the enclosing dialog, or in place outside a dialog. A submit button must name its form. */
 export function Footer({ children }: { children: ComponentChildren }): JSX.Element | null {
   const element = useContext(FooterElement);
-  return element && createPortal(children, element);
+  return element === undefined ? <>{children}</> : element && createPortal(children, element);
 }
 
 /** avoidKeyboard keeps a dialog above the on-screen keyboard, which shrinks only the visual viewport. It returns a function that stops. */

@@ -44,7 +44,7 @@ async function change(app: App, send: (api: PushApi) => Promise<Following>): Pro
 }
 
 /** FollowButton follows or unfollows a host or a speaker. While the user follows them, it says whether notifications will arrive. */
-export function FollowButton({ host, name, speaker = false }: { host: string; name: string; speaker?: boolean }): JSX.Element | null {
+export function FollowButton({ host, name, speaker, plain }: { host: string; name: string; speaker?: boolean; plain?: boolean }): JSX.Element | null {
   const app = useApp();
   const { identity } = useStore(app.state);
   const { hosts, subscribed, loaded } = useStore(following);
@@ -82,7 +82,7 @@ export function FollowButton({ host, name, speaker = false }: { host: string; na
   };
   return (
     <div class="follow">
-      <button type="button" class={followed ? "plain" : "primary"} disabled={!loaded} aria-disabled={busy} onClick={toggle}>
+      <button type="button" class={followed || plain ? "plain" : "primary"} disabled={!loaded} aria-disabled={busy} onClick={toggle}>
         {!followed && <Plus />}
         <span>{followed ? text.follow.unfollow : text.follow.follow({ name })}</span>
       </button>
