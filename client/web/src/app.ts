@@ -254,6 +254,7 @@ export class App {
       await take();
     } catch (error) {
       if (error instanceof TypeError || (error instanceof Problem && error.status !== 403)) throw error; // the key may still be good
+      if (error instanceof Problem && error.message.includes("during a raid")) return this.note(text.room.raided, true); // the key works again afterwards
       this.note(error instanceof Problem ? text.share.taken : explain(error), true);
     }
     if (this.state.value.place !== place) return; // the user has gone elsewhere

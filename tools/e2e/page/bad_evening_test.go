@@ -118,7 +118,7 @@ func TestBadEvening(t *testing.T) {
 	host.Call("PUT", path+"/raid", "", http.StatusOK, nil)
 	his.open(node + "/r/" + room + "#token=" + e2e.NewCaller(t, node, "Mal").Token)
 	his.press("Start listening")
-	his.sees("The host has paused entry for new guests.")
+	his.until("is refused", `document.querySelector(".note.trouble")?.textContent === "Raid protection has paused entry for new guests."`, e2e.Patience)
 
 	// A report of the room offers to name a speaker.
 	his.menu("Report this room")

@@ -155,6 +155,7 @@ export function Join({ session, view, open, label = text.room.listen }: Paramete
     if (rules === "") enter();
     else setReading(true);
   };
+  const hint = view.raid ? text.refused.raid : linked ? text.room.bySpeakerLink : hasWebRTC() ? text.room.noMicrophoneYet : text.mic.listensOnly;
   if (!playsLive()) {
     return (
       <>
@@ -174,7 +175,7 @@ export function Join({ session, view, open, label = text.room.listen }: Paramete
           {stage ? text.room.enter : linked && view.state === "live" ? text.room.accept : label}
         </button>
       </form>
-      {!stage && <p class="soft fine">{linked ? text.room.bySpeakerLink : hasWebRTC() ? text.room.noMicrophoneYet : text.mic.listensOnly}</p>}
+      {!stage && <p class="soft fine">{hint}</p>}
       <Legal />
       {reading && (
         <Rules
@@ -249,7 +250,7 @@ function HandUp({ session, open }: { session: Session; open: (sheet: Sheet) => v
 /** Ask raises the hand. */
 function Ask({ session, view, open }: Parameters<typeof Dock>[0]): JSX.Element {
   const [busy, run] = useBusy();
-  const closed = view.raid ?? view.policy?.requests === "closed";
-  if (!mayAsk(view, session.me)) return <p class="dock-closed">{closed ? text.room.closed : text.room.invitedOnly}</p>;
+  const reason = view.raid ? text.room.raided : view.policy?.requests === "closed" ? text.room.closed : text.room.invitedOnly;
+  if (!mayAsk(view, session.me)) return <p class="dock-closed">{reason}</p>;
   return <ActionButton icon={<Hand />} label={text.room.ask} disabled={busy} onClick={() => void run(() => ifAbleToSpeak(open, () => session.ask("")))} />;
 }
