@@ -1,1 +1,0 @@
-import"./chunk-AEUF6UY2.js";

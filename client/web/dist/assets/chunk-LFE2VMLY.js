@@ -1,1 +1,0 @@
-var{sheet:e}=document.querySelector("link[rel=stylesheet]");e.insertRule("@media all{.share-link{display:grid;gap:8px}.link-text{padding:10px 14px;border-radius:14px;background:var(--raised);overflow-wrap:anywhere;text-align:start}.qr{justify-self:center;inline-size:min(70vw,220px);border-radius:12px}}",e.cssRules.length);

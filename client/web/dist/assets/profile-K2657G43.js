@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-C2Z2MFL6.js";import"./chunk-T4Y7KWTI.js";import"./chunk-LFE2VMLY.js";import"./chunk-HOLQUMQ7.js";import"./chunk-7KEGKT3T.js";import"./chunk-NWAZKM23.js";import"./chunk-YRZKCWIO.js";import"./chunk-U2PIALQO.js";import"./chunk-H4HIF7UY.js";import"./chunk-AEUF6UY2.js";export{a as ProfileSheet};

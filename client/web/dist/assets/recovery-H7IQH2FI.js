@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d}from"./chunk-NWAZKM23.js";import"./chunk-YRZKCWIO.js";import"./chunk-H4HIF7UY.js";import"./chunk-AEUF6UY2.js";export{b as RecoveryOffer,c as RecoverySheet,d as ReplacedLink,a as markUnsaved};
