@@ -9,10 +9,12 @@
 
   /** tap clicks the first enabled control with that name in the topmost dialog or the page, and reports whether there is one. */
   window.tap = (name) => {
-    const control = shown("button:enabled, summary").find((e) => e.getAttribute("aria-label") === name || e.textContent.includes(name));
+    const control = shown("button:enabled, summary").find((e) => e.getAttribute("aria-label")?.startsWith(name) || e.textContent.includes(name));
     control?.click();
     return control !== undefined;
   };
+
+  navigator.share = () => Promise.resolve(); // phones have it, and so show another button
 
   /** uncovered reports whether all of an element is on the screen, without scrolling. */
   window.uncovered = (e) => {
@@ -23,7 +25,8 @@
 
   /** overlaps compares the controls that scroll together. */
   function overlaps() {
-    const controls = shown("button, a[href], input, select, textarea, summary").map((e) => ({ e, r: box(e), layer: e.closest(".dock, .sheet-body, .people") }));
+    const layers = ".dock, .player, .sheet-body, .people";
+    const controls = shown("button, a[href], input, select, textarea, summary").map((e) => ({ e, r: box(e), layer: e.closest(layers) }));
     return controls.flatMap((a, i) =>
       controls.slice(i + 1).filter((b) => a.layer === b.layer && !a.e.contains(b.e) && intersect(a.r, b.r))
         .map((b) => `${nameOf(a.e)} overlaps ${nameOf(b.e)}`));
@@ -45,7 +48,7 @@
   }
 
   /** hiddenButtons lists the buttons of a dialog's footer that are not on the screen. */
-  window.hiddenButtons = () => shown(".sheet-foot button, .own-microphone").filter((e) => !uncovered(e)).map((e) => `${nameOf(e)} is off the screen`);
+  window.hiddenButtons = () => shown(".sheet-foot :is(button, a), .own-microphone").filter((e) => !uncovered(e)).map((e) => `${nameOf(e)} is off the screen`);
 
   /** withKeyboard runs a check while only the visual viewport is smaller, as it is with an on-screen keyboard. */
   window.withKeyboard = (check) => {
@@ -57,19 +60,22 @@
     return problems.map((problem) => `${problem} with the keyboard`);
   };
 
+  /** hiddenWhileTyping is hiddenButtons with the keyboard open, if the dialog has a text field. */
+  window.hiddenWhileTyping = () => (shown(":read-write").length > 0 ? withKeyboard(hiddenButtons) : []);
+
   window.findClutter = () => {
     scrollTo(0, 0);
     const labels = shown(":not(select, option, textarea)").filter((e) => e.childElementCount === 0 && e.textContent.trim() !== "");
     const problems = [...overlaps(), ...labels.filter(isClipped).map((e) => `${nameOf(e)} is clipped`)];
     if (shown(".notices > *, .note").length > 1) problems.push("several notices are displayed");
     if (dialog()) {
-      const main = shown(".sheet-body :is(.primary, .danger)")[0];
-      if (main && shown(".sheet-foot button").length === 0 && !uncovered(main)) problems.push(`${nameOf(main)} is off the screen`);
+      // Under More options, a confirmation replaces the button that the user has just tapped.
+      problems.push(...shown(":scope > .sheet-body :is(.primary, .danger:not(.more-options *))").map((e) => `${nameOf(e)} is not in the footer`));
       const actions = shown(".sheet-body :is(.plain, select, [role=switch])").filter((e) => !e.closest(".more-options"));
       if (shown(".stack, .host-actions").length > 0 && actions.length > 6) problems.push(`the sheet has ${actions.length} actions`);
       return [...problems, ...hiddenButtons(), ...withKeyboard(hiddenButtons)];
     }
-    const essential = shown(".joined .person, .queue li:first-child .primary, .dock .act, .consent .plain");
+    const essential = shown(".player button, .joined .person, .queue li:first-child .primary, .dock .act, .consent .plain");
     const shortened = shown(".mic-button .act-label").filter((e) => e.scrollWidth > e.clientWidth);
     return [...problems, ...[...essential.filter((e) => !uncovered(e)), ...shortened].map((e) => `${nameOf(e)} is not fully visible`)];
   };

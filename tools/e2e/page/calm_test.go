@@ -25,13 +25,14 @@ var (
 	}
 	callerSheets = []string{"Microphone settings/More options", "REC/Remove my voice", "More/Suggest a link", "More/More options/Talk time"}
 	hostSheets   = []string{
-		"Share", "REC", "Leave", "Questions/Start a poll", "More/Play audio", "More/Pin a link", "More/End room/Send listeners",
+		"Share/Create speaker link", "REC", "Leave", "Questions/Start a poll", "More/Play audio", "More/Pin a link", "More/End room/Send listeners",
 		"More/More options/Your settings", settingsGroup + "Edit room", settingsGroup + "Turns", settingsGroup + "Set up captions",
 		settingsGroup + "Interpretation/Invite interpreter", settingsGroup + "More options", peopleGroup + "Participants", peopleGroup + "Moderation log",
+		settingsGroup + "Interpretation/Remove",
 	}
 	moderationSheets = []string{
-		"Noor, Speaker/Remove from room", "Noor, Speaker/Report", "Noor, Speaker/More options/Ban", "Noor, Speaker/More options/Warn", "Caller 1/More options",
-		peopleGroup + "Banned users",
+		"Noor, Speaker/Remove from room", "Noor, Speaker/Report", "Noor, Speaker/More options/Ban", "Noor, Speaker/More options/Warn",
+		"Caller 1/More options/Decline with reason", "Noor, Speaker/More options/Make host", peopleGroup + "Banned users",
 	}
 )
 
@@ -44,7 +45,12 @@ const (
 // Without ROTUNDA_THOROUGH, it uses one size and language, and opens the sheets only in the busy room.
 func TestCalmPage(t *testing.T) {
 	t.Setenv("ROTUNDA_REPORTS_AUDIO", "true")
-	node := e2e.StartNode(t).URLs[0]
+	t.Setenv("ROTUNDA_CAPTIONS_COMMAND", "tail -c 0") // enables the setting; no one speaks while it is on
+	t.Setenv("ROTUNDA_CAPTIONS_LANGUAGE", "en")
+	t.Setenv("ROTUNDA_PUSH_SERVICES", "http://127.0.0.1:1") // the browser refuses notifications, so none is sent
+	t.Setenv("ROTUNDA_PUSH_NETWORKS", "127.0.0.0/8")
+	mesh := e2e.StartNode(t)
+	node := mesh.URLs[0]
 	ada, bob := e2e.NewCaller(t, node, "Ada"), e2e.NewCaller(t, node, "Bob")
 	c := &calmTour{page: openBrowser(t, "Phone", adasVoice.record(t)), checked: map[string]bool{}}
 	c.first(layoutScript)
@@ -54,21 +60,43 @@ func TestCalmPage(t *testing.T) {
 	c.sees("Start a room")
 	c.kind, c.role = "lobby", "host"
 	c.check("lobby")
-	c.visit([]string{"Start a room/More options"})
+	c.visit("Start a room/More options")
 	c.run("detectsClutter()")
-	for _, kind := range []string{"empty", "busy"} {
-		var room struct{ ID string }
-		const details = `{"title":"An evening with old radios", "rules":"Be kind.", "record":true, "policy":{"questions":"automatic"}}`
-		ada.Call("POST", "/v1/rooms", details, http.StatusCreated, &room)
-		ada.Call("PUT", "/v1/rooms/"+room.ID+"/languages/es", "", http.StatusOK, nil)
-		ada.Follow(room.ID)
-		bob.Follow(room.ID)
-		if c.kind = kind; kind == "busy" {
-			fillRoom(ada, room.ID)
-		}
-		c.callIn(bob, ada, room.ID)
-		c.host(ada, bob, room.ID)
+	finishRecording := startRecording(mesh, ada)
+	tours := []struct {
+		name string
+		run  func()
+	}{
+		{"account", func() { c.account(node) }},
+		{"scheduled", func() { c.scheduled(ada, bob) }},
+		{"features", func() { c.features(ada, bob) }},
+		{"handoff", func() { c.handoff(ada, bob) }},
+		{"replay", func() { c.replay(ada, bob, finishRecording()) }},
+		{"empty", func() { c.callInShow(ada, bob) }},
+		{"busy", func() { c.callInShow(ada, bob) }},
 	}
+	for _, tour := range tours {
+		t.Run(tour.name, func(sub *testing.T) {
+			c.kind, c.t, ada.T, bob.T = tour.name, sub, sub, sub
+			defer func() { c.t, ada.T, bob.T = t, t, t }()
+			tour.run()
+		})
+	}
+}
+
+// callInShow visits a recorded room as a caller and then as its host.
+func (c *calmTour) callInShow(ada, bob *e2e.Caller) {
+	var room struct{ ID string }
+	const details = `{"title":"An evening with old radios", "rules":"Be kind.", "record":true, "policy":{"questions":"automatic"}}`
+	ada.Call("POST", "/v1/rooms", details, http.StatusCreated, &room)
+	ada.Call("PUT", "/v1/rooms/"+room.ID+"/languages/es", "", http.StatusOK, nil)
+	ada.Follow(room.ID)
+	bob.Follow(room.ID)
+	if c.kind == "busy" {
+		fillRoom(ada, room.ID)
+	}
+	c.callIn(bob, ada, room.ID)
+	c.host(ada, bob, room.ID)
 }
 
 // fillRoom adds eight speakers, twenty hands, a question and a ban.
@@ -96,11 +124,23 @@ type calmTour struct {
 }
 
 func (c *calmTour) enter(role string, as *e2e.Caller, room string) {
+	c.openAs(role, as, room)
+	c.shows("REC", "preview")
+}
+
+func (c *calmTour) openAs(role string, as *e2e.Caller, room string) {
 	c.role = role
-	c.open("about:blank")
-	c.open(as.URL + "/r/" + room + "?raw#token=" + as.Token)
-	c.sees("REC")
-	c.check("preview")
+	var profile struct{ Name string }
+	as.Call("GET", "/v1/profile", "", http.StatusOK, &profile)
+	c.run(fmt.Sprintf(`(localStorage.setItem("rotunda.identity", JSON.stringify({user: %q, name: %q, token: %q})), true)`, as.User, profile.Name, as.Token))
+	c.open(as.URL + "/r/" + room + "?raw")
+}
+
+// shows waits for the words, and checks the screen.
+func (c *calmTour) shows(words, screen string) {
+	c.t.Helper()
+	c.sees(words)
+	c.check(screen)
 }
 
 // callIn listens, raises a hand, consents to the recording and speaks.
@@ -112,19 +152,20 @@ func (c *calmTour) callIn(caller, host *e2e.Caller, room string) {
 	c.press("I agree")
 	c.until("listens", phase("live"), e2e.Patience)
 	c.check("room")
-	c.visit(listenerSheets)
+	c.visit(listenerSheets...)
 	c.role = "caller"
 	c.tap("Ask to speak")
 	c.sees("Your hand is raised.")
 	c.check("hand")
+	c.visit("Test microphone")
 	host.Call("POST", "/v1/rooms/"+room+"/requests/"+caller.User+"/approve", `{}`, http.StatusOK, nil)
 	c.hasNotice("Anyone with the link can play it, and Ada may publish it. Kept for 30 days, or longer if published.")
 	c.check("consent")
-	c.visit([]string{"Details"})
+	c.visit("Details")
 	c.tap("Yes, record me")
 	c.hasNotice("your last minute of speech")
 	c.check("evidence")
-	c.visit(callerSheets)
+	c.visit(callerSheets...)
 	c.tap("Got it")
 	c.hasNotice("You are on stage.")
 	c.check("stage")
@@ -141,11 +182,11 @@ func (c *calmTour) host(host, caller *e2e.Caller, room string) {
 	c.check("evidence")
 	c.speaksUp()
 	c.check("room")
-	c.visit(hostSheets)
+	c.visit(hostSheets...)
 	if c.kind == "busy" {
 		c.seesHands(20)
 		c.sees("Not recorded: 8 of 10")
-		c.visit(moderationSheets)
+		c.visit(moderationSheets...)
 		c.tap("Noor, Speaker", "Silence")
 		c.until("has silenced Noor", tile("Noor", "silenced", "true"), e2e.Patience)
 		c.tap("Mute")
@@ -154,6 +195,13 @@ func (c *calmTour) host(host, caller *e2e.Caller, room string) {
 		c.tap("Unmute", "More", "Stop a raid")
 		c.hasNotice("Raid protection is on.")
 		c.check("raid")
+		c.tap("Turn off")
+		for i := 1; i <= 10; i++ {
+			c.press(fmt.Sprint("Approve Caller ", i))
+			if c.seesHands(20 - i); i == 1 || i == 8 || i == 10 {
+				c.check(fmt.Sprint(10+i, " speakers"))
+			}
+		}
 	}
 	c.tap("More", "End room", "End for everyone")
 	c.sees("Summary")
@@ -175,7 +223,7 @@ func (c *calmTour) tap(names ...string) {
 }
 
 // visit follows each path from the room, and checks the sheets on the way.
-func (c *calmTour) visit(paths []string) {
+func (c *calmTour) visit(paths ...string) {
 	c.t.Helper()
 	if c.kind == "empty" && !e2e.Thorough {
 		return
@@ -188,8 +236,13 @@ func (c *calmTour) visit(paths []string) {
 			c.until("has the sheet of "+path, loaded, e2e.Patience)
 			c.check(strings.Join(steps[:i+1], "-"))
 		}
-		c.until("has closed all dialogs", `([...document.querySelectorAll(".sheet-close")].at(-1)?.click(), !document.querySelector("dialog"))`, e2e.Patience)
+		c.closeAll()
 	}
+}
+
+func (c *calmTour) closeAll() {
+	c.t.Helper()
+	c.until("has closed all dialogs", `([...document.querySelectorAll(".sheet-close")].at(-1)?.click(), !document.querySelector("dialog"))`, e2e.Patience)
 }
 
 // check checks the current screen once. A dialog's buttons must also fit with text at 200 %, upright and in landscape.
@@ -224,6 +277,7 @@ func (c *calmTour) check(screen string) {
 			c.resize(s, c.scale)
 			c.report(name+", "+language+", 200 %, "+s.name, "hiddenButtons()")
 		}
+		c.report(name+", "+language+", 200 %", "hiddenWhileTyping()")
 		c.run("resetFont()")
 	}
 }
