@@ -111,7 +111,7 @@ export default {
     hidden: "Hide me from the listener list",
     hiddenLead: "You still count as a listener. Speakers are always visible.",
     kept: "Profile saved.",
-    heic: "This photo is HEIC, which the browser cannot read. Save it as a JPEG first (iPhone: Settings › Camera › Formats › Most Compatible), or take a screenshot.",
+    heic: "This browser cannot read this HEIC photo. Save it as a JPEG first (iPhone: Settings › Camera › Formats › Most Compatible), or take a screenshot.",
     notAPicture: "This file is not a supported image.",
     fixed: "On stage and in the queue, others see the name and photo that you arrived with.",
   },

@@ -1,0 +1,1 @@
+import"./chunk-Z3WYXFVV.js";

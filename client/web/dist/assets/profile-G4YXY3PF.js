@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-VRAWZKIH.js";import"./chunk-52JBYLGP.js";import"./chunk-UTBQ3OEB.js";import"./chunk-ALEESCAO.js";import"./chunk-YTPWOQ25.js";import"./chunk-GLNLZWLJ.js";import"./chunk-NJO6AZYT.js";import"./chunk-XR6YO3CD.js";import"./chunk-H4HIF7UY.js";import"./chunk-PIMNBIZK.js";export{a as ProfileSheet};

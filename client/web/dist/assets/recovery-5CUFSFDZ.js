@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d}from"./chunk-GLNLZWLJ.js";import"./chunk-NJO6AZYT.js";import"./chunk-H4HIF7UY.js";import"./chunk-PIMNBIZK.js";export{b as RecoveryOffer,c as RecoverySheet,d as ReplacedLink,a as markUnsaved};
