@@ -19,13 +19,11 @@ import (
 )
 
 // A node needs each member's certificate before it can verify the member's record. It sends one request for all the
-// certificates that it lacks, which any member can answer with a bundle. If that fails, it sends the member a hello over TCP, and receives one in return.
+// certificates that it lacks, which any member can answer with a bundle. If that fails, it exchanges state with the member, which includes their hellos.
 const (
-	// For each member, two requests are requestGap further apart, and the first hello is helloDelay later, because hellos alone would take a
-	// connection for each pair of nodes.
-	requestGap, helloDelay = time.Millisecond, 200 * time.Millisecond
-	// askEvery is the interval between hellos to one member. hellosMax limits the hellos in a second.
-	askEvery, hellosMax = 5 * time.Second, 8
+	// For each member, two requests are requestGap further apart. A state exchange follows only after requestsMax of them, because
+	// exchanges alone would take a connection for each pair of nodes.
+	requestGap, requestsMax = time.Millisecond, 2
 	// datagramMax is the longest request or bundle, including the label, that is sent over UDP.
 	datagramMax = 1100
 
@@ -95,7 +93,7 @@ func (g *Gossip) receive(ml *memberlist.Memberlist, m message) {
 	if h := m.hello; h.from != "" && g.accept(h) && h.answer {
 		g.mu.Lock()
 		if e := g.entries[h.from]; e != nil {
-			e.owed = !g.sendHello(ml, e, false) // its own record may still be on the way
+			g.send(ml, e, g.hello)
 		}
 		g.mu.Unlock()
 	}
@@ -172,57 +170,38 @@ func (g *Gossip) answer(ml *memberlist.Memberlist, to rotunda.NodeID, wanted []r
 	}
 }
 
-// sendHello sends this node's certificates to a member. The caller holds g.mu.
-func (g *Gossip) sendHello(ml *memberlist.Memberlist, to *entry, answer bool) bool {
-	b := bytes.Clone(g.hello)
-	if answer {
-		b[1] = 1
+// send queues a message for a member that is running. The caller holds g.mu.
+func (g *Gossip) send(ml *memberlist.Memberlist, to *entry, b []byte) {
+	if to.running() {
+		g.sendTo(ml, to.id, to.address, b)
 	}
-	return g.send(ml, to, b)
 }
 
-// send queues a message for a running member, and reports whether it did. The caller holds g.mu.
-func (g *Gossip) send(ml *memberlist.Memberlist, to *entry, b []byte) bool {
-	return to.running() && g.sendTo(ml, to.id, to.address, b)
-}
-
-// sendTo queues a message, and reports whether it did.
-func (g *Gossip) sendTo(ml *memberlist.Memberlist, id rotunda.NodeID, address netip.AddrPort, b []byte) bool {
+// sendTo queues a message. If the queue is full, it drops the message, and the receiver requests it again.
+func (g *Gossip) sendTo(ml *memberlist.Memberlist, id rotunda.NodeID, address netip.AddrPort, b []byte) {
 	n := &memberlist.Node{Name: string(id), Addr: address.Addr().AsSlice(), Port: address.Port()}
 	send := ml.SendReliable
 	if b[0] != helloFormat && len(b)+len(g.cfg.Label) <= datagramMax {
 		send = ml.SendBestEffort
 	}
-	return g.later(func() {
+	select {
+	case g.jobs <- func() {
 		if err := send(n, b); err != nil {
 			g.log.Debug("cannot exchange certificates", "with", n.Name, "err", err)
 		}
-	})
-}
-
-// ask sends the hellos that are due: to members whose certificates are missing or may have changed, and to those that asked too early.
-func (g *Gossip) ask(ml *memberlist.Memberlist, now time.Time) {
-	busy := g.Busy()
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	members := time.Duration(len(g.entries))
-	for _, e := range g.entries {
-		if e.owed {
-			e.owed = !g.sendHello(ml, e, false)
-		}
-		overdue := e.recheck || e.waiting() && now.Sub(e.waitingSince) >= members*helloDelay && !busy
-		if overdue && e.running() && now.Sub(e.asked) >= askEvery && g.hellos.Allow() && g.sendHello(ml, e, true) {
-			e.asked = now
-		}
-	}
-	if now.Sub(g.requested) >= members*requestGap {
-		g.request(ml, now)
+	}:
+	default:
 	}
 }
 
 // request asks one member for the missing certificates. That is the partner of the latest state exchange, which is where many
-// records come from at once, or else one of the members in question. The caller holds g.mu.
+// records come from at once, or else one of the members in question.
 func (g *Gossip) request(ml *memberlist.Memberlist, now time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if now.Sub(g.requested) < time.Duration(len(g.entries))*requestGap {
+		return
+	}
 	b := fields.AppendBytes([]byte{requestFormat}, fieldFrom, g.self.ID)
 	var missing []*entry
 	retry, jitter := backoff.Policy{Min: tickEvery, Max: retryMax}, rand.Float64()
@@ -247,7 +226,7 @@ func (g *Gossip) request(ml *memberlist.Memberlist, now time.Time) {
 // 1 count (1 to chainMax), and for each certificate, leaf first, 2 of length and the DER.
 type hello struct {
 	from   rotunda.NodeID
-	answer bool
+	answer bool // only nodes of 0.7.0 set it
 	chain  [][]byte
 }
 

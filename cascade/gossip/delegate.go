@@ -42,8 +42,6 @@ type entry struct {
 	region   rotunda.Region   // of its certificate
 	edge     bool             // its certificate is an edge's
 	recheck  bool             // a record had another signature: the certificate may be a new one
-	asked    time.Time        // when its certificate was asked for last
-	owed     bool             // it asked for this node's
 	suspect  bool
 	address  netip.AddrPort // of its gossip, as its newest record says
 	joined   bool           // memberlist knows it
@@ -55,12 +53,11 @@ type entry struct {
 	moved    bool          // memberlist does not know it at the address in its newest record
 	movedAt  time.Time     // when memberlist last changed its state while moved was set
 
-	names        [2]string // see seedNames
-	compare      bool      // a state exchange with it is due
-	pending      record    // raw, parsed
-	waitingSince time.Time // when its first record arrived
-	requests     int       // for its certificate
-	requestAt    time.Time // when the next one is due
+	names     [2]string // see seedNames
+	compare   bool      // a state exchange with it is due
+	pending   record    // raw, parsed
+	requests  int       // for its certificate
+	requestAt time.Time // when the next one is due
 }
 
 // running reports whether memberlist lists the member as alive or suspect.
@@ -68,6 +65,11 @@ func (e *entry) running() bool { return e.joined && !e.gone }
 
 // waiting reports whether the member's record cannot be verified without its certificate.
 func (e *entry) waiting() bool { return e.raw != nil && e.key == nil }
+
+// needsHello reports whether the member's certificate may have changed, or requests have not brought it.
+func (e *entry) needsHello() bool {
+	return e.running() && (e.recheck || e.waiting() && e.requests > requestsMax)
+}
 
 // view is the member as others shall see it.
 func (e *entry) view() rotunda.Member {
@@ -97,7 +99,7 @@ func (e *entry) believe(r record, raw []byte) error {
 		return errForged
 	}
 	coordinate := e.member.Coordinate
-	e.pending, e.raw = r, raw
+	e.pending, e.raw, e.requests = r, raw, 0
 	e.member, e.believed, e.signed, e.newest = r.member, true, r.signed, signedRecord{raw, e.chain}
 	if e.member.Region = e.region; e.pinged > r.signed { // the answer to a ping was fresher
 		e.member.Coordinate = coordinate
@@ -201,9 +203,6 @@ func (g *Gossip) update(r record, raw []byte, address netip.AddrPort) error {
 	case e.raw != nil && e.address == address && r.signed < e.pending.signed: // at another address, a forged record could hide the node
 		return nil
 	default: // memberlist may know the node, but Members does not until it is verified
-		if e.raw == nil {
-			e.waitingSince = time.Now()
-		}
 		e.pending, e.raw, e.signed = r, raw, 0
 	}
 	g.setAddress(e, address, r.member)
@@ -270,7 +269,7 @@ func (g *Gossip) state(n *memberlist.Node, gone bool) {
 	if e.believed && e.state() != before {
 		wait.Notify(g.changed)
 	}
-	if e.owed || e.waiting() {
+	if e.waiting() {
 		wait.Notify(g.wake)
 	}
 }

@@ -81,7 +81,7 @@ func (g *Gossip) targets() (targets []string, alone bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, e := range g.sorted {
-		if e.compare || e == g.sampled || e.moved && e.gone { // memberlist accepts a new address only after it has declared the member dead
+		if e.compare || e == g.sampled || e.needsHello() || e.moved && e.gone { // memberlist accepts a new address only after it has declared the member dead
 			marked = append(marked, e.address.String())
 		}
 		if e.running() {

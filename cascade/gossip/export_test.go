@@ -1,6 +1,8 @@
 package gossip
 
 import (
+	"crypto"
+	"crypto/tls"
 	"errors"
 	"net/netip"
 	"time"
@@ -70,4 +72,13 @@ func (g *Gossip) Announced() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return !g.schedule.at.IsZero()
+}
+
+// RenewSilently replaces the node's certificate as if the hellos that introduce it were lost.
+func (g *Gossip) RenewSilently(c tls.Certificate) (err error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.key, g.schedule.at = c.PrivateKey.(crypto.Signer), time.Time{}
+	g.hello, err = encodeHello(g.self.ID, c.Certificate)
+	return err
 }

@@ -91,7 +91,6 @@ type Gossip struct {
 	address atomic.Pointer[netip.AddrPort] // see advertised
 
 	returns     *rate.Limiter // of returnNewest
-	hellos      *rate.Limiter // of ask
 	routes      routes
 	diagnosis   diagnosis
 	otherLabels rate.Sometimes // limits the log messages about them
@@ -155,7 +154,7 @@ func New(cfg Config, node Node) (*Gossip, error) {
 		messages: make(chan message, 512), jobs: make(chan func(), 512),
 		routes: routes{network: cfg.Network, members: map[netip.AddrPort]*route{}}, otherLabels: rate.Sometimes{Interval: time.Minute},
 		newTarget: make(chan struct{}, 1), samples: samples, entries: map[rotunda.NodeID]*entry{}, gauges: map[[2]string]int{},
-		returns: rate.NewLimiter(rate.Every(returnEvery), returnBurst), hellos: rate.NewLimiter(hellosMax, hellosMax),
+		returns: rate.NewLimiter(rate.Every(returnEvery), returnBurst),
 	}
 	g.log = cmp.Or(g.log, slog.Default())
 	if g.metrics == nil {
@@ -391,7 +390,7 @@ func (g *Gossip) memberlistConfig(t *transport) *memberlist.Config {
 	c.DeadNodeReclaimTime = time.Nanosecond // at once, because records are signed; 0 would mean never
 	c.Logger = logger(g)
 	d := delegate{g}
-	c.Delegate, c.Alive, c.Ping, c.Conflict, c.Merge = d, d, d, d, d
+	c.Delegate, c.Alive, c.Ping, c.Conflict = d, d, d, d
 	c.DelegateProtocolMin, c.DelegateProtocolMax, c.DelegateProtocolVersion = 1, 1, 1
 	c.GossipNodes = fanout
 	c.Keyring = g.ring

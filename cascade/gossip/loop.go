@@ -36,7 +36,7 @@ func (g *Gossip) loop(ctx context.Context, ml *memberlist.Memberlist) error {
 			g.count()
 		}
 		g.refresh(ml, time.Now())
-		g.ask(ml, time.Now())
+		g.request(ml, time.Now())
 	}
 }
 
@@ -60,16 +60,6 @@ func (g *Gossip) deliver(ctx context.Context) error {
 		case job := <-g.jobs:
 			job()
 		}
-	}
-}
-
-// later hands work to the couriers; when they are busy it is not done, and comes up again.
-func (g *Gossip) later(job func()) bool {
-	select {
-	case g.jobs <- job:
-		return true
-	default:
-		return false
 	}
 }
 

@@ -5,8 +5,6 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/hashicorp/memberlist"
-
 	"rotunda/internal/fields"
 )
 
@@ -63,14 +61,4 @@ func (g *Gossip) overtake(raw []byte, hellos []hello) {
 	defer g.mu.Unlock()
 	s := &g.schedule
 	s.announced.signed, s.at = max(s.announced.signed, r.signed+overtakeBy.Milliseconds()), time.Time{} // the next tick announces it
-}
-
-// NotifyMerge looks for this node's record in the state of a member that it joins, because earlier releases do not return records.
-func (d delegate) NotifyMerge(nodes []*memberlist.Node) error {
-	for _, n := range nodes {
-		if n.Name == string(d.g.self.ID) {
-			d.g.overtake(n.Meta, nil)
-		}
-	}
-	return nil
 }

@@ -1,6 +1,7 @@
 package gossip_test
 
 import (
+	"bytes"
 	"context"
 	"log/slog"
 	"net/netip"
@@ -99,4 +100,25 @@ func TestShortOutageKillsNobody(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAMissedRenewalIsFetched(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		world, ca := newWorld(t), certtest.NewCA()
+		a, _ := startOn(t, world, "10.0.0.1", member(ca, "eu", "a"))
+		b, _ := startOn(t, world, "10.0.0.2", member(ca, "us", "b"), a.Address())
+		until(t, "b is alive", a.sees("b", rotunda.Alive))
+		time.Sleep(5 * time.Minute) // the exchanges of the start are over
+		for range 5 {               // memberlist's own exchanges, every 30 s, may help once by chance
+			renewed, began := ca.Node("us", "b"), time.Now()
+			if err := b.RenewSilently(renewed); err != nil {
+				t.Fatal(err)
+			}
+			until(t, "a has the new certificate", func() bool { return bytes.Equal(a.Certificate("b").Raw, renewed.Certificate[0]) })
+			if took := time.Since(began); took > 3*time.Second {
+				t.Errorf("a had the new certificate after %v, want at most 3s", took)
+			}
+		}
+	})
 }

@@ -72,7 +72,7 @@ func (g *Gossip) disown() {
 		}
 		g.mu.Lock()
 		if e := g.entries[id]; e != nil && sameChain(e.chain, chain) { // else it has shown another one meanwhile
-			e.key, e.believed, e.asked = nil, false, time.Time{}
+			e.key, e.believed = nil, false
 		}
 		g.mu.Unlock()
 		g.log.Warn("a member's certificate is no longer trusted", "peer", id)
@@ -121,6 +121,6 @@ func (g *Gossip) introduce(ml *memberlist.Memberlist) {
 	g.renewed = false
 	g.schedule.at = time.Time{}
 	for _, e := range g.entries {
-		e.owed = !e.gone && !g.sendHello(ml, e, false)
+		g.send(ml, e, g.hello)
 	}
 }
