@@ -172,6 +172,18 @@ func TestBlastsAreLimitedAndMarked(t *testing.T) {
 	}
 }
 
+func TestShortGapsDoNotHideABlast(t *testing.T) {
+	for _, period := range []int{10, 15, 20} {
+		x := tone(1000, .65, 2) // -4 LUFS
+		for n := 0; n < 100; n += period {
+			clear(x[n*opus.FrameSamples:][:3*opus.FrameSamples])
+		}
+		if r := play(encode(celt, x)); r.marked[0] == 0 || r.marked[0] > 45 {
+			t.Errorf("a gap of 3 frames in every %d: %v; want a mark within 45 frames", period, r)
+		}
+	}
+}
+
 func TestWeakBlastsStayBelowTheCeiling(t *testing.T) {
 	for _, amplitude := range []float64{.205, .215, .24, .32, .45} {
 		weak := encode(celt, tone(500, amplitude, 4))
@@ -306,6 +318,11 @@ func TestClicksAndInfrasoundAreLimited(t *testing.T) {
 		if peak := max(slices.Max(heard), -slices.Min(heard)); peak > .71 {
 			t.Errorf("%s: the peak is %.2f, want at most -3 dBFS", name, peak)
 		}
+	}
+	// A mixer turns all speakers down only if their sum would clip.
+	sum := play(encode(celt, tone(8, 1, 3)), speech(0, -23)).stereo[2*pcm.Rate/10:]
+	if peak := max(slices.Max(sum), -slices.Min(sum)); peak > .89 {
+		t.Errorf("8 Hz beside speech: the peak is %.2f, want at most -1 dBFS", peak)
 	}
 }
 

@@ -76,6 +76,16 @@ func (h *history) least(n int64) float64 {
 	return float64(power)
 }
 
+// countAbove returns how many of the newest n frames exceed a power.
+func (h *history) countAbove(power float64, n int64) (count int) {
+	for i := range n {
+		if float64(*h.at(h.newest - i)) > power {
+			count++
+		}
+	}
+	return count
+}
+
 // allowance returns the highest power of the newest frame with which every window that overlaps it can stay within its limit. The frame
 // counts twice in a window that continues after it, because a decoder repeats it if the next one is lost.
 func (h *history) allowance(limit energies) float64 {

@@ -10,8 +10,9 @@ import (
 const (
 	steadyFrames  = 6 * second  // a laugh raises the short-term loudness for less than this
 	forgetFrames  = 30 * second // a speaker who stays below the ceiling for this long is no longer too loud
-	blastFrames   = momentary   // a blast is detected after this long
-	persistFrames = 10 * second // or after this long, if it has pauses or is weak
+	blastFrames   = second / 2  // a blast is detected after this many loud frames
+	blastWindow   = 40          // among this many, so that short gaps do not hide it
+	persistFrames = 10 * second // or after this long, if it has long pauses or is weak
 )
 
 // reportFor is how long a speaker is reported after being too loud.
@@ -20,7 +21,7 @@ const reportFor = 3 * time.Second
 var (
 	// speechPower is the short-term loudness of the louder passages of levelled speech.
 	speechPower = powerOf(-18)
-	// Even a raised voice does not stay above blastFloor for blastFrames, average blastMean over them, or stay above persistPower for persistFrames.
+	// Even a raised voice does not exceed blastFloor in blastFrames, average blastMean for a moment, or stay above persistPower for persistFrames.
 	blastFloor, blastMean, persistPower = powerOf(-6.5), powerOf(-1), powerOf(-12)
 )
 
@@ -74,7 +75,7 @@ func (m *Monitor) Add(now time.Time, f *rotunda.Frame, power float64) {
 	} else {
 		m.persists = 0
 	}
-	if t.least(blastFrames) > blastFloor || t.mean(blastFrames) > blastMean || m.persists >= persistFrames {
+	if t.countAbove(blastFloor, blastWindow) >= blastFrames || t.mean(momentary) > blastMean || m.persists >= persistFrames {
 		m.blastUntil = now.Add(reportFor)
 	}
 	if t.steady {
