@@ -7,9 +7,9 @@ import (
 	"rotunda"
 )
 
-// These limits keep reports from recording a room. The audience and the moderators each have their own allowance, so that false
+// These limits keep one user's reports from recording a room. The audience and the moderators each have their own allowance, so that false
 // reports from the audience cannot leave the host's report without audio. A user who does not moderate causes one clip of each
-// speaker in a room. No other limit applies to a user's first report of danger.
+// speaker in a room. No other limit applies to a user's first report of danger, because others could use it up.
 const (
 	clipWindow                    = time.Hour
 	speakerClipsMax, roomClipsMax = 4, 10 // in a clipWindow
