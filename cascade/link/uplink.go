@@ -59,6 +59,10 @@ func (u *Uplink) Open(ctx context.Context) (net.Conn, error) {
 	return &UplinkStream{s, u.conn, u.core}, nil
 }
 
+// Ping sends a datagram that the core node ignores. If the node has restarted, it responds with a stateless reset, which ends the uplink.
+// QUIC's own keepalives are too short for that (RFC 9000 §10.3).
+func (u *Uplink) Ping() error { return u.conn.SendDatagram(make([]byte, 32)) }
+
 // RoundTrip returns the smoothed round-trip time to the core node.
 func (u *Uplink) RoundTrip() time.Duration { return u.conn.ConnectionStats().SmoothedRTT }
 

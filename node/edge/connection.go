@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/link"
+	"rotunda/internal/wait"
 )
 
 // connection is an uplink to one core node.
@@ -61,6 +62,12 @@ func (u *Uplink) carry(ctx context.Context, c *connection, patience time.Duratio
 	defer uplink.Close()
 	timeout := time.AfterFunc(2*patience, func() { c.stop(link.ErrBusy) })
 	defer timeout.Stop()
+	waiting, served := context.WithCancel(ctx)
+	defer served()
+	u.tasks.Go(func() { // a node that stops may acknowledge the request and never respond
+		for wait.Sleep(waiting, probeEvery) && uplink.Ping() == nil {
+		}
+	})
 	transport := &http.Transport{
 		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return uplink.Open(ctx) },
 		DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: streamIdleMax / 2,
@@ -86,6 +93,7 @@ func (u *Uplink) carry(ctx context.Context, c *connection, patience time.Duratio
 		}
 		first := timeout.Stop()
 		if report(event{update: &next}); first {
+			served()
 			u.tasks.Go(func() { c.stop(c.probe(ctx, report)) })
 		}
 	}

@@ -79,6 +79,21 @@ func TestIdleEdgeHoldsARequestWhileItReconnects(t *testing.T) {
 	})
 }
 
+// A core node that is stopping still completes handshakes, and acknowledges a request that it will never answer.
+func TestEdgeThatDialsAStoppingCoreNoticesItsRestart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.Start(t, "us-east")
+		core, edge := m.Nth(0), m.AddEdge("eu-west")
+		time.Sleep(40 * time.Second)
+		m.Terminate(core)
+		m.Restart(core)
+		meshtest.WantAtMost(t, "reconnecting to the restarted core node", meshtest.Took(func() {
+			m.Await("the edge has reconnected", func() bool { return edge.Logged("connected to a core node") == 2 })
+		}), 2*time.Second)
+	})
+}
+
 func TestEdgeKeepsASlowCoreAndNoticesItsRestart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
