@@ -25,7 +25,7 @@
 
   /** overlaps compares the controls that scroll together. */
   function overlaps() {
-    const layers = ".dock, .player, .sheet-body, .people";
+    const layers = ".dock, .player, .sheet-head, .sheet-body, .people"; // a sheet's content scrolls under its header
     const controls = shown("button, a[href], input, select, textarea, summary").map((e) => ({ e, r: box(e), layer: e.closest(layers) }));
     return controls.flatMap((a, i) =>
       controls.slice(i + 1).filter((b) => a.layer === b.layer && !a.e.contains(b.e) && intersect(a.r, b.r))
@@ -69,10 +69,10 @@
     const problems = [...overlaps(), ...labels.filter(isClipped).map((e) => `${nameOf(e)} is clipped`)];
     if (shown(".notices > *, .note").length > 1) problems.push("several notices are displayed");
     if (dialog()) {
-      // Under More options, a confirmation replaces the button that the user has just tapped.
-      problems.push(...shown(":scope > .sheet-body :is(.primary, .danger:not(.more-options *))").map((e) => `${nameOf(e)} is not in the footer`));
+      problems.push(...shown(":scope > .sheet-body :is(.primary, .danger)").map((e) => `${nameOf(e)} is not in the footer`));
       const actions = shown(".sheet-body :is(.plain, select, [role=switch])").filter((e) => !e.closest(".more-options"));
       if (shown(".stack, .host-actions").length > 0 && actions.length > 6) problems.push(`the sheet has ${actions.length} actions`);
+      if (!uncovered(shown(".sheet-close")[0] ?? dialog())) problems.push("the close button is off the screen");
       return [...problems, ...hiddenButtons(), ...withKeyboard(hiddenButtons)];
     }
     const essential = shown(".player button, .joined .person, .queue li:first-child .primary, .dock .act, .consent .plain");

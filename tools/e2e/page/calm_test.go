@@ -234,10 +234,24 @@ func (c *calmTour) visit(paths ...string) {
 		for i, step := range steps {
 			c.tap(step)
 			c.until("has the sheet of "+path, loaded, e2e.Patience)
+			if selector := revealedBy[step]; selector != "" {
+				c.reveals(selector)
+			}
 			c.check(strings.Join(steps[:i+1], "-"))
 		}
 		c.closeAll()
 	}
+}
+
+// revealedBy maps a tap to the control that it must scroll into view.
+var revealedBy = map[string]string{
+	"Create speaker link": ".share-link .share-link button", "Warn": ".fold .fold[open] input", "Decline with reason": ".fold .fold[open] input",
+}
+
+// reveals waits until a control is on the screen. It must precede check, which scrolls and resizes the page.
+func (c *calmTour) reveals(selector string) {
+	c.t.Helper()
+	c.until("has scrolled to "+selector, fmt.Sprintf("uncovered(document.querySelector(%q))", selector), e2e.Patience)
 }
 
 func (c *calmTour) closeAll() {

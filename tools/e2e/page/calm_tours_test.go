@@ -89,6 +89,7 @@ func (c *calmTour) replay(host, listener *e2e.Caller, room string) {
 	c.visit("Share", "Manage/Edit title and description", "Manage/Delete", "Edit the line")
 	for _, tool := range [][]string{{"Manage", "Trim"}, {"Manage", "Cut a passage"}, {"Manage", "Edit chapters"}, {"Share", "Share a passage"}} {
 		c.tap(tool...)
+		c.reveals(":is(.replay-trimmer, .chapter-editor) .actions > :last-child")
 		c.shows("Cancel", tool[1])
 		c.tap("Cancel")
 	}

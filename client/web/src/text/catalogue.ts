@@ -25,8 +25,8 @@ type Said<T> = {
 };
 
 /** Letters of scripts that are written from right to left (UAX #9: R and AL), and nothing that only looks at neighbours. */
-const rightToLeft = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u;
-const isolate = (value: string) => `\u2068${value}\u2069`;
+export const rightToLeft = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u;
+export const isolate = (value: string) => `\u2068${value}\u2069`;
 
 /**
  * inUse compiles a catalogue. What is filled in is set apart from the sentence around it (UAX #9, isolates) wherever their

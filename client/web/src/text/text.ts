@@ -1,6 +1,6 @@
 import { readStored, store } from "../client/room/storage.ts";
 import type { Catalogue, Language, Text } from "./catalogue.ts";
-import { directionOf, inUse, localeOf, pick } from "./catalogue.ts";
+import { directionOf, inUse, isolate, localeOf, pick, rightToLeft } from "./catalogue.ts";
 
 /** text is what the client says, in the person's language. It is there after the first speak and changes with the next; whoever shows it draws again then. */
 export let text: Text;
@@ -88,15 +88,15 @@ export function chosenElsewhere(then: (next: Language) => void): void {
 }
 
 /** ago says how long ago a time was, in words: "12 minutes ago". Empty for a time that cannot be read. */
-export function ago(time: string | null | undefined, now: number): string {
+export function ago(time: string | null | undefined, now: number, style: "long" | "short" = "long"): string {
   const then = Date.parse(time ?? "");
-  return Number.isNaN(then) ? "" : relative(Math.min(then, now), now);
+  return Number.isNaN(then) ? "" : relative(Math.min(then, now), now, style);
 }
 
 /** relative describes a time relative to now. It counts calendar days, so that "tomorrow" always means the next date. */
-function relative(then: number, now: number): string {
+function relative(then: number, now: number, style: "long" | "short" = "long"): string {
   const seconds = (then - now) / 1000;
-  const format = new Intl.RelativeTimeFormat(locale, { numeric: "auto" });
+  const format = new Intl.RelativeTimeFormat(locale, { numeric: "auto", style });
   const size = Math.abs(seconds);
   if (size < 60) return format.format(0, "second");
   if (size < 3600) return format.format(Math.trunc(seconds / 60), "minute");
@@ -136,9 +136,10 @@ export function span(seconds: number): string {
     : `${one.format(Math.floor(whole / 3600))}:${two.format(Math.floor(whole / 60) % 60)}:${two.format(whole % 60)}`;
 }
 
-/** list says several names after each other: "a, b, and c". */
+/** list joins names: "a, b, and c". It isolates each name that could change the direction of the list. */
 export function list(names: readonly string[]): string {
-  return new Intl.ListFormat(locale, { type: "conjunction" }).format(names);
+  const isolated = names.map((name) => (directionOf(language) === "rtl" || rightToLeft.test(name) ? isolate(name) : name));
+  return new Intl.ListFormat(locale, { type: "conjunction" }).format(isolated);
 }
 
 /** count is a number as the language writes it. */

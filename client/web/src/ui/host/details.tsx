@@ -90,6 +90,7 @@ export function DetailsFields({ draft, change, open, belowTitle, children }: Fie
       <label class="field">
         <span>{text.create.name}</span>
         <input
+          dir="auto"
           name="title"
           required
           autocomplete="off"
@@ -106,6 +107,7 @@ export function DetailsFields({ draft, change, open, belowTitle, children }: Fie
           <label class="field">
             <span>{text.create.description}</span>
             <textarea
+              dir="auto"
               name="description"
               rows={2}
               maxLength={descriptionMax}
@@ -115,7 +117,13 @@ export function DetailsFields({ draft, change, open, belowTitle, children }: Fie
           </label>
           <label class="field">
             <span>{text.create.rules}</span>
-            <textarea rows={3} maxLength={rulesMax} value={draft.rules} onInput={(event) => change({ ...draft, rules: event.currentTarget.value })} />
+            <textarea
+              dir="auto"
+              rows={3}
+              maxLength={rulesMax}
+              value={draft.rules}
+              onInput={(event) => change({ ...draft, rules: event.currentTarget.value })}
+            />
             <small class="soft">{text.create.rulesLead}</small>
           </label>
           <label class="field">
@@ -144,7 +152,12 @@ export function DetailsFields({ draft, change, open, belowTitle, children }: Fie
           </label>
           <label class="field">
             <span>{text.create.tags}</span>
-            <input value={draft.tags} maxLength={(tagMax + 2) * tagsMax} onInput={(event) => change({ ...draft, tags: event.currentTarget.value })} />
+            <input
+              dir="auto"
+              value={draft.tags}
+              maxLength={(tagMax + 2) * tagsMax}
+              onInput={(event) => change({ ...draft, tags: event.currentTarget.value })}
+            />
           </label>
           <label class="field">
             <span>{text.create.spoken}</span>

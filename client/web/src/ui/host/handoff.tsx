@@ -80,7 +80,7 @@ function Targets({ room, busy, choose }: { room: string; busy: boolean; choose: 
       <p class="soft">{text.handoff.choose}</p>
       <label class="field">
         <span>{text.handoff.search}</span>
-        <input type="search" maxLength={100} value={search} onInput={(event) => setSearch(event.currentTarget.value)} />
+        <input dir="auto" type="search" maxLength={100} value={search} onInput={(event) => setSearch(event.currentTarget.value)} />
       </label>
       {rooms?.length === 0 && <p role="status">{text.handoff.none}</p>}
       <ul>

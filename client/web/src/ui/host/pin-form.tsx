@@ -32,7 +32,7 @@ export function PinForm({ session, close }: { session: Session; close: () => voi
         </label>
         <label class="field">
           <span>{text.pins.note}</span>
-          <input maxLength={280} value={note} onInput={(event) => change({ note: event.currentTarget.value })} />
+          <input dir="auto" maxLength={280} value={note} onInput={(event) => change({ note: event.currentTarget.value })} />
         </label>
         <Footer>
           <button type="submit" form="pin-form" class="primary" disabled={busy}>

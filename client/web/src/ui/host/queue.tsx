@@ -23,7 +23,7 @@ export function Queue({ session, view, choose }: { session: Session; view: View;
       <ol>
         {requests.map((request) => (
           <li key={request.user}>
-            <Request session={session} request={request} since={ago(request.at, now)} choose={() => choose(request)} />
+            <Request session={session} request={request} since={ago(request.at, now, "short")} choose={() => choose(request)} />
           </li>
         ))}
       </ol>

@@ -46,7 +46,7 @@ export function Removal({ session, person, close, bans }: Props & { bans: boolea
     <div class="form">
       <label class="field">
         <span>{text.person.reason}</span>
-        <input maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
+        <input dir="auto" maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
       </label>
       {!bans && (
         <label class="check">

@@ -197,7 +197,15 @@ function Search({ live }: { live: Rooms }): JSX.Element | null {
     <search class="search">
       <label>
         <span class="hidden">{text.lobby.search}</span>
-        <input type="search" placeholder={text.lobby.search} maxLength={100} enterkeyhint="search" value={typed} onInput={(event) => type(event.currentTarget.value)} />
+        <input
+          dir="auto"
+          type="search"
+          placeholder={text.lobby.search}
+          maxLength={100}
+          enterkeyhint="search"
+          value={typed}
+          onInput={(event) => type(event.currentTarget.value)}
+        />
       </label>
       {tab === "discover" && tags.length > 0 && (
         <div class="tags" role="group" aria-label={text.lobby.topics}>

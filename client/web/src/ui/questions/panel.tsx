@@ -110,6 +110,7 @@ function Lists({ hosts, ...props }: StatusProps & { hosts: boolean }): JSX.Eleme
       {hosts && (counts[status] > shortList || typed !== "") && (
         <div class="field question-filter">
           <input
+            dir="auto"
             type="search"
             maxLength={64}
             aria-label={text.questions.search}

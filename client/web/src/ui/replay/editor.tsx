@@ -8,7 +8,7 @@ import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { RecoveryOffer } from "../settings/recovery.tsx";
 import { span, text } from "../../text/text.ts";
-import { Dialog, Footer } from "../shared/dialog.tsx";
+import { Dialog, Footer, reveal } from "../shared/dialog.tsx";
 import { Cross, Plus } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
 import { Keeping } from "./keeping.tsx";
@@ -34,6 +34,7 @@ export function ChapterEditor({ recorded, roomTitle, position, editor, close }: 
   const form = useRef<HTMLFormElement>(null);
   const shown = editable(recorded, all);
   useEffect(() => form.current?.querySelector<HTMLElement>(`[data-at="${focused.at}"]`)?.focus(), [focused]);
+  useEffect(() => reveal(form.current), []);
   const add = () => {
     const from = Math.max(0, Math.min(position, recorded.duration - 1)); // a chapter at the very end would be empty
     const existing = shown.find((chapter) => Math.round(chapter.from) === Math.round(from));

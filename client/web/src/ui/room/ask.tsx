@@ -25,7 +25,7 @@ export function AskSheet({ session, view, open }: StatusProps): JSX.Element {
       <form id="ask-form" class="form" onSubmit={submit}>
         <label class="field">
           <span>{text.room.askNote}</span>
-          <input maxLength={280} autocomplete="off" value={note} onInput={(event) => change({ note: event.currentTarget.value })} />
+          <input dir="auto" maxLength={280} autocomplete="off" value={note} onInput={(event) => change({ note: event.currentTarget.value })} />
         </label>
         <Footer>
           <button type="submit" form="ask-form" class="primary" disabled={busy}>

@@ -8,7 +8,7 @@ import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useApp, useStore } from "../shared/hooks.ts";
-import { Play, Sliders } from "../shared/icons.tsx";
+import { Play, Waveform } from "../shared/icons.tsx";
 import { ConnectionDetails } from "./connection.tsx";
 import type { StatusProps } from "./status.tsx";
 import { useUplinkAdvice } from "./uplink-advice.ts";
@@ -42,7 +42,7 @@ function OwnVoice({ session, view, open }: StatusProps): JSX.Element {
       <p>{voice === "live" ? sending : voice === "off" ? off : warning || status}</p>
       <div class="actions start">
         <button type="button" class="plain" onClick={() => open({ is: "microphone" })}>
-          <Sliders />
+          <Waveform />
           {text.room.micSettings}
         </button>
       </div>

@@ -6,7 +6,7 @@ import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { ActionButton } from "../shared/action-button.tsx";
 import { useApp, useStore } from "../shared/hooks.ts";
-import { Mic, MicOff, Sliders } from "../shared/icons.tsx";
+import { Mic, MicOff, Waveform } from "../shared/icons.tsx";
 import { ownMicrophone } from "../shared/own-microphone.tsx";
 import { useUndecided } from "./consent.ts";
 import { ifAbleToSpeak } from "./may-speak.ts";
@@ -105,7 +105,7 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
         onContextMenu={(event) => push && event.preventDefault()}
       />
       <button type="button" class="round quiet" aria-label={text.room.micSettings} title={text.room.micSettings} onClick={configure}>
-        <Sliders />
+        <Waveform />
       </button>
     </>
   );

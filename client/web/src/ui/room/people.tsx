@@ -59,7 +59,7 @@ export function Roster({ session, view, choose, only }: Props & { only?: (user: 
     <>
       <label class="field">
         <span>{text.people.search}</span>
-        <input type="search" value={search} maxLength={64} onInput={(event) => setSearch(event.currentTarget.value)} />
+        <input dir="auto" type="search" value={search} maxLength={64} onInput={(event) => setSearch(event.currentTarget.value)} />
       </label>
       <ul class="roster">
         {people?.map((person) => (

@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from "preact";
-import { useEffect, useId, useRef, useState } from "preact/hooks";
+import { useEffect, useId, useState } from "preact/hooks";
 import type { Role, View } from "../../client/core/view.ts";
 import { moderates, onStage, outranks, roleOf } from "../../client/core/view.ts";
 import { setsVolume } from "../../client/media/platform.ts";
@@ -26,6 +26,9 @@ export interface Chosen {
   name: string;
 }
 
+/** An action that the moderator must confirm. */
+type Confirmable = "remove" | "ban" | "cohost" | "host";
+
 /** PersonSheet says who somebody is, and holds what this person may do about them, and nothing else. */
 export function PersonSheet({ session, view, person, report, close }: { session: Session; view: View; person: Chosen; report: () => void; close: () => void }): JSX.Element {
   const app = useApp();
@@ -43,18 +46,30 @@ export function PersonSheet({ session, view, person, report, close }: { session:
   const request = view.requests[person.user];
   const listed = view.participants[person.user] ?? request;
   const commands = joined && !self && moderates(session.role) && outranks(session.role, role);
-  const [removal, setRemoval] = useState<"remove" | "ban" | null>(null);
+  const [action, confirm] = useState<Confirmable | null>(null);
   const exempt = view.participants[person.user]?.exempt === true || view.exempted?.includes(person.user) === true;
   const follow = role === "host" || followed || (onStage(role) && !bot);
-  const title = <bdi translate={false}>{person.name}</bdi>;
-  if (commands && removal) {
+  const name = <bdi translate={false}>{person.name}</bdi>;
+  const promotes = action === "cohost" || action === "host";
+  if (commands && action && (!promotes || onStage(role))) {
+    const titles = { remove: text.person.remove, ban: text.moderation.ban, cohost: text.person.toCohost, host: text.person.handOver };
     return (
-      <Dialog title={title} close={close}>
-        <Removal session={session} person={person} bans={removal === "ban"} close={close} />
+      <Dialog title={titles[action]} close={close}>
+        <div class="sheet-person">
+          <Avatar user={person.user} name={person.name} picture={listed?.avatar} />
+          <strong class="row-words">
+            <span>{name}</span>
+          </strong>
+        </div>
+        {promotes ? (
+          <Promotion session={session} person={person} role={action} close={close} />
+        ) : (
+          <Removal session={session} person={person} bans={action === "ban"} close={close} />
+        )}
       </Dialog>
     );
   }
-  const props = { session, view, person, role, close, remove: setRemoval };
+  const props = { session, view, person, role, close, confirm };
   const reporting = !self && session.me !== undefined && <MenuItem icon={<Flag />} label={text.person.report} onClick={report} />;
   const personal = (
     <>
@@ -63,7 +78,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
     </>
   );
   return (
-    <Dialog title={title} close={close}>
+    <Dialog title={name} close={close}>
       <div class="sheet-person">
         <Avatar user={person.user} name={person.name} {...(!commands && { size: "large" })} picture={listed?.avatar} />
         <div>
@@ -145,7 +160,7 @@ interface CommandProps {
   view: View;
   person: Chosen;
   role: Role;
-  remove: (kind: "remove" | "ban") => void;
+  confirm: (action: Confirmable) => void;
   close: () => void;
 }
 
@@ -158,7 +173,7 @@ function useCommand(close: () => void): (icon: JSX.Element | null, label: string
 }
 
 /** UsualCommands are a moderator's frequent and urgent actions on a user with a lower role. */
-function UsualCommands({ session, view, person, remove, close }: CommandProps): JSX.Element {
+function UsualCommands({ session, view, person, confirm, close }: CommandProps): JSX.Element {
   const { user, name } = person;
   const button = useCommand(close);
   const speaker = view.participants[user];
@@ -178,23 +193,23 @@ function UsualCommands({ session, view, person, remove, close }: CommandProps): 
             : button(<Mic />, text.person.invite, () => session.api.invite(user), view.invitations[user] !== undefined)}
         </div>
       )}
-      {demotes && <MenuItem icon={<Door />} label={text.person.remove} onClick={() => remove("remove")} />}
+      {demotes && <MenuItem icon={<Door />} label={text.person.remove} onClick={() => confirm("remove")} />}
     </>
   );
 }
 
 /** OtherCommands are a moderator's remaining actions. */
-function OtherCommands({ session, view, person, role, remove, close }: CommandProps): JSX.Element {
+function OtherCommands({ session, view, person, role, confirm, close }: CommandProps): JSX.Element {
   const { user } = person;
   const button = useCommand(close);
   const host = lastingRole(session) === "host";
   const demotes = mayDemote(session, view, user);
   return (
     <div class="stack">
-      {host && role === "speaker" && <Promote session={session} person={person} role="cohost" close={close} />}
+      {host && role === "speaker" && <MenuItem icon={null} label={text.person.toCohost} onClick={() => confirm("cohost")} />}
       {host && role === "cohost" && button(null, text.person.toSpeaker, () => session.api.setRole(user, "speaker"))}
-      {session.role === "host" && onStage(role) && <Promote session={session} person={person} role="host" close={close} />}
-      {demotes && <MenuItem icon={null} label={text.moderation.ban} onClick={() => remove("ban")} />}
+      {session.role === "host" && onStage(role) && <MenuItem icon={null} label={text.person.handOver} onClick={() => confirm("host")} />}
+      {demotes && <MenuItem icon={null} label={text.moderation.ban} onClick={() => confirm("ban")} />}
       {view.participants[user]?.muted === false && <Because label={text.person.muteWhy} act={(reason) => session.api.mute(user, reason)} close={close} />}
       {!onStage(role) && view.requests[user] && <Because label={text.person.denyWhy} act={(reason) => session.api.deny(user, reason)} close={close} />}
       {demotes && <Warn session={session} person={person} close={close} />}
@@ -202,19 +217,20 @@ function OtherCommands({ session, view, person, role, remove, close }: CommandPr
   );
 }
 
-/** Promote asks before it gives a user a moderator's powers. */
-function Promote({ session, person, role, close }: { session: Session; person: Chosen; role: "cohost" | "host"; close: () => void }): JSX.Element {
-  const [asking, setAsking] = useState(false);
+/** Promotion confirms that a user gets a moderator's role. */
+function Promotion({ session, person, role, close }: { session: Session; person: Chosen; role: "cohost" | "host"; close: () => void }): JSX.Element {
   const [busy, run] = useBusy();
-  const [label, confirmation] = role === "host" ? [text.person.handOver, text.person.handOverSure] : [text.person.toCohost, text.moderation.cohostSure];
-  const press = () => {
-    if (!asking) setAsking(true);
-    else void run(() => session.api.setRole(person.user, role)).then((done) => done && close());
-  };
+  const label = role === "host" ? text.person.handOverSure : text.moderation.cohostSure;
+  const promote = () => void run(() => session.api.setRole(person.user, role)).then((done) => done && close());
   return (
-    <button type="button" class={asking ? "danger" : "plain"} disabled={busy} onClick={press}>
-      {asking ? confirmation({ name: person.name }) : label}
-    </button>
+    <Footer>
+      <button type="button" class="plain" onClick={close}>
+        {text.room.keep}
+      </button>
+      <button type="button" class="danger" disabled={busy} onClick={promote}>
+        {label({ name: person.name })}
+      </button>
+    </Footer>
   );
 }
 
@@ -224,8 +240,6 @@ function Because(props: { label: string; act: (reason: string) => Promise<unknow
   const [expanded, setExpanded] = useState(false);
   const [busy, run] = useBusy();
   const form = useId();
-  const field = useRef<HTMLInputElement>(null);
-  useEffect(() => void (expanded && field.current?.scrollIntoView({ block: "center" })), [expanded]); // the new footer may cover it
   const submit = (event: Event) => {
     event.preventDefault();
     void run(() => props.act(reason.trim())).then((done) => done && props.close());
@@ -236,7 +250,7 @@ function Because(props: { label: string; act: (reason: string) => Promise<unknow
       <form id={form} class="form" onSubmit={submit}>
         <label class="field">
           <span>{text.person.warnReason}</span>
-          <input ref={field} required maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
+          <input dir="auto" required maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
         </label>
         {props.children}
       </form>

@@ -128,7 +128,7 @@ export function ReportForm({ title, subject, lead = text.report.lead, children, 
         {children}
         <label class="field">
           <span>{text.report.note}</span>
-          <textarea rows={3} maxLength={1500} value={note} onInput={(event) => change({ note: event.currentTarget.value })} />
+          <textarea dir="auto" rows={3} maxLength={1500} value={note} onInput={(event) => change({ note: event.currentTarget.value })} />
         </label>
         <Footer>
           <button type="submit" form="report-form" class="primary" disabled={busy}>

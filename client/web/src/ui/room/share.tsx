@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { linkOf, speakersLinkOf } from "../../client/core/place.ts";
 import type { View } from "../../client/core/view.ts";
 import { moderates } from "../../client/core/view.ts";
@@ -9,7 +9,7 @@ import type { Session } from "../../client/room/session.ts";
 import "../../style/share.css";
 import { text } from "../../text/text.ts";
 import { Admission, freshKey, useInvitation } from "../host/admission.tsx";
-import { Dialog, Footer } from "../shared/dialog.tsx";
+import { Dialog, Footer, reveal } from "../shared/dialog.tsx";
 import { useBusy, useCopy } from "../shared/hooks.ts";
 import { Copy, Share } from "../shared/icons.tsx";
 import { RevokedNote } from "../host/revoked-note.tsx";
@@ -40,6 +40,8 @@ function SpeakerLink({ session, view }: { session: Session; view: View }): JSX.E
   const [busy, run] = useBusy();
   const at = view.speakerLink?.at ?? "";
   const key = made?.at === at ? made.key : loadLink(view.id, at);
+  const section = useRef<HTMLDivElement>(null);
+  useEffect(() => void (made?.at === at && reveal(section.current)), [made, at]);
   const make = () =>
     void run(async () => {
       const fresh = freshKey();
@@ -48,7 +50,7 @@ function SpeakerLink({ session, view }: { session: Session; view: View }): JSX.E
       setMade(link);
     });
   return (
-    <div class="share-link">
+    <div ref={section} class="share-link">
       {at !== "" && key !== "" ? <Link label={text.share.speakers} url={speakersLinkOf(origin, view.id, key)} title={view.title} /> : <h3>{text.share.speakers}</h3>}
       <RevokedNote view={view} link="speakerLink" />
       <p class="soft fine">{at !== "" && key === "" ? text.share.elsewhere : text.share.speakersLead}</p>

@@ -72,7 +72,7 @@ export function Stage({ session, view, choose, children }: Props): JSX.Element {
           </li>
         ))}
       </ul>
-      <p class="stage-facts soft">
+      <p class="stage-facts">
         {mostlyMuted && <span>{text.room.mutedShare({ share: share(muted) })}</span>}
         {missing.length > 0 && <span>{text.recording.missing({ names: missing.length > 2 ? share(missing) : listOf(missing.map(({ name }) => name)) })}</span>}
       </p>

@@ -61,7 +61,7 @@ export function SignOutSheet({ close }: { close: () => void }): JSX.Element {
     discardDrafts();
     await notificationsOf(app).forget();
     close();
-    app.note(text.devices.signedOut);
+    if (!app.state.value.recoveryKey) app.note(text.devices.signedOut); // the dialog with the new link has the same message
   };
   const leave = async (everywhere?: string) => {
     await signOut(everywhere);

@@ -76,11 +76,18 @@ export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close:
           )}
           <label class="field">
             <span>{text.name.label}</span>
-            <input required maxLength={nameMax} autocomplete="nickname" value={profile.name ?? ""} onInput={(event) => setProfile({ ...profile, name: event.currentTarget.value })} />
+            <input
+              dir="auto"
+              required
+              maxLength={nameMax}
+              autocomplete="nickname"
+              value={profile.name ?? ""}
+              onInput={(event) => setProfile({ ...profile, name: event.currentTarget.value })}
+            />
           </label>
           <label class="field">
             <span>{text.profile.bio}</span>
-            <input maxLength={280} value={profile.bio ?? ""} onInput={(event) => setProfile({ ...profile, bio: event.currentTarget.value })} />
+            <input dir="auto" maxLength={280} value={profile.bio ?? ""} onInput={(event) => setProfile({ ...profile, bio: event.currentTarget.value })} />
           </label>
           <label class="check">
             <input type="checkbox" role="switch" checked={profile.hidden} onChange={(event) => setProfile({ ...profile, hidden: event.currentTarget.checked })} />

@@ -31,6 +31,11 @@ function avoidKeyboard({ style }: HTMLElement): () => void {
   return () => events.forEach((event) => visible.removeEventListener(event, fit));
 }
 
+/** reveal scrolls an element into view in the next frame, when its new content and any new footer have been rendered. */
+export function reveal(element: Element | null): void {
+  requestAnimationFrame(() => element?.scrollIntoView({ block: "nearest" }));
+}
+
 interface Props {
   title: ComponentChildren;
   close: () => void;
@@ -69,6 +74,9 @@ export function Dialog({ title, close, children }: Props): JSX.Element {
       onClose={() => here.current && close()} // a browser may close it without asking
       onClick={(event) => {
         if (event.target === element.current) close();
+        // A disclosure that is open from the start also fires toggle, but must not scroll.
+        const details = (event.target as Element).closest("summary")?.parentElement;
+        details?.addEventListener("toggle", () => reveal(details), { once: true });
       }}
     >
       {/* A modal dialog hides the page's notes, also from screen readers. */}

@@ -24,7 +24,7 @@ export function MenuItem({
 /** MoreOptions collapses the rarer actions of a sheet, which shows at most six before it. */
 export function MoreOptions({ children }: { children: ComponentChildren }): JSX.Element {
   return (
-    <details class="fold more-options" onToggle={({ currentTarget }) => currentTarget.open && currentTarget.scrollIntoView({ block: "nearest" })}>
+    <details class="fold more-options">
       <summary>{text.create.more}</summary>
       <div class="form">{children}</div>
     </details>

@@ -40,6 +40,7 @@ export function NameField({ value, change, slim = false }: { value: string; chan
     <label class="field">
       <span class={slim ? "hidden" : undefined}>{text.name.label}</span>
       <input
+        dir="auto"
         name="name"
         autocomplete="nickname"
         required
