@@ -1,1 +1,0 @@
-import"./chunk-Z3WYXFVV.js";

@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-4OANJQYX.js";import"./chunk-IH3NH56L.js";import"./chunk-UTBQ3OEB.js";import"./chunk-TEAGNKVP.js";import"./chunk-5GN5HPKA.js";import"./chunk-3RVZYWR4.js";import"./chunk-VSESDU6M.js";import"./chunk-FA7MU3GA.js";import"./chunk-H4HIF7UY.js";import"./chunk-Z3WYXFVV.js";export{a as ProfileSheet};

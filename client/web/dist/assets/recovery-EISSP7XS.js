@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d}from"./chunk-3RVZYWR4.js";import"./chunk-VSESDU6M.js";import"./chunk-H4HIF7UY.js";import"./chunk-Z3WYXFVV.js";export{b as RecoveryOffer,c as RecoverySheet,d as ReplacedLink,a as markUnsaved};
