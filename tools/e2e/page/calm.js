@@ -65,6 +65,8 @@
 
   window.findClutter = () => {
     scrollTo(0, 0);
+    // Until the browser draws a card, it has only an estimated height, which its controls can exceed.
+    for (const card of document.querySelectorAll(".rooms > li")) card.style.contentVisibility = "visible";
     const labels = shown(":not(select, option, textarea)").filter((e) => e.childElementCount === 0 && e.textContent.trim() !== "");
     const problems = [...overlaps(), ...labels.filter(isClipped).map((e) => `${nameOf(e)} is clipped`)];
     if (shown(".notices > *, .note").length > 1) problems.push("several notices are displayed");
