@@ -45,6 +45,15 @@ func (n *Node) followSettings(ctx context.Context) error {
 // removedLinger is how long a removed node keeps running, so that `rotunda remove` on the same machine sees the result.
 const removedLinger = time.Second
 
+// runSettings keeps the node's settings current until ctx ends or the node has been removed.
+func (n *Node) runSettings(ctx context.Context) error {
+	err := n.shared.Run(ctx)
+	if errors.Is(err, meshsettings.ErrRemoved) && n.drain.Removing() {
+		wait.Sleep(ctx, removedLinger)
+	}
+	return err
+}
+
 // runDrain carries out drains until ctx ends or the node is to stop.
 func (n *Node) runDrain(ctx context.Context) error {
 	err := n.drain.Run(ctx)

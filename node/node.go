@@ -187,7 +187,7 @@ func (n *Node) Run(ctx context.Context) error {
 		func(ctx context.Context) error { return n.unique.Run(ctx, n.mesh, n.certs.Identity().Autoscaled()) },
 		func(ctx context.Context) error { return n.members.Run(ctx, n.ready, n.publishHealth) },
 		func(ctx context.Context) error { return n.joins.Run(ctx, n.sockets.joins) },
-		n.shared.Run, n.monitor.Run, n.peers.Run, n.tasks.Run, n.refreshCandidates, n.watchCertificates, n.watchEtcd, n.monitorDisks,
+		n.runSettings, n.monitor.Run, n.peers.Run, n.tasks.Run, n.refreshCandidates, n.watchCertificates, n.watchEtcd, n.monitorDisks,
 		n.watchLogRisk, n.names.Run, n.runServices,
 	)
 	stopMedia()

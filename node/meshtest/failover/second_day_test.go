@@ -194,6 +194,26 @@ func TestCommandsIgnoreARemovedNode(t *testing.T) {
 	})
 }
 
+// The command polls the node, so the result must be visible for longer than one interval.
+func TestNodeConfirmsItsOwnRemoval(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, ctx := startSite(t, 2, 0), t.Context()
+		m, id := s.cores[1].Operate(), s.cores[1].ID
+		var visible time.Duration
+		for done := meshtest.WhenDone(func() { noError(t, m.Remove(ctx, time.Minute, id)) }); !meshtest.HasEnded(done); {
+			const interval = 50 * time.Millisecond
+			if o, err := m.Stored(ctx); err == nil && !slices.ContainsFunc(o.Nodes, func(n settings.Node) bool { return n.ID == id }) {
+				visible += interval
+			}
+			time.Sleep(interval)
+		}
+		if visible < 750*time.Millisecond {
+			t.Errorf("the node has shown its removal for %v, want at least 750ms", visible)
+		}
+	})
+}
+
 // An operator has forgotten --edge, and starts again with the same name.
 func TestRemovedCoreReturnsAsAnEdge(t *testing.T) {
 	t.Parallel()
