@@ -164,6 +164,12 @@ func recoveryGap(r room.Recovery, since time.Time, h hole) Period {
 	if r.Unmixed {
 		return Period{g.From, min(g.Until, at)}
 	}
+	if r.At.Before(r.Since) { // the clock was set back, so the recovery may explain any loss since the recording began
+		if explained := h.contains(since.UnixMicro()) || h.skipped() > gapFramesMin; explained && h.after.origin != 0 && g.Until-g.From > gapFramesMin*frameMicros {
+			return g
+		}
+		return Period{}
+	}
 	if h.skipped() > 0 {
 		if short := h.skipped() <= gapFramesMin || g.Until-g.From <= gapFramesMin*frameMicros; short && !h.isHandover() || h.From > at || h.Until <= split {
 			return Period{}

@@ -178,6 +178,11 @@ func TestGapsThatNoRecorderNotices(t *testing.T) {
 			[]segment.Source{session(1, 1, 0, 100), session(1, 901, 900, 1000)},
 			[]room.Recovery{{Since: time.UnixMicro(frames(500, 500).From), At: time.UnixMicro(frames(800, 800).From), Suspended: true}}, []Period{frames(100, 900)},
 		},
+		"a restart just after a suspension, while the clock is set back": {
+			[]segment.Source{session(1, 1, 0, 100), session(1, 901, 900, 1000)},
+			[]room.Recovery{{Since: time.UnixMicro(frames(500, 500).From), At: began.Add(-time.Hour), Speakers: []rotunda.SSRC{1}, Dropped: true}},
+			[]Period{frames(600, 900)},
+		},
 		"a restart with an earlier time": {
 			[]segment.Source{session(1, 1, 0, 1000), session(2, 1, 400, 1200)}, nil, []Period{frames(300, 1000+int(reconnectMax/rotunda.FrameDuration))},
 		},
