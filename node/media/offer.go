@@ -7,8 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,6 +52,11 @@ type offerFacts struct {
 type section struct {
 	media, protocol, mid string
 	audio                bool
+	// A carrier is a video section whose transport the audio uses (the offerer-tagged section of RFC 8843 §7.2). The answer accepts
+	// it as inactive, with this format and its attributes, because some clients close the transport of a rejected section.
+	carrier    bool
+	format     string
+	attributes []sdp.Attribute
 }
 
 // fingerprint is that of the peer's certificate (RFC 8122 §5).
@@ -161,7 +164,13 @@ func (f *offerFacts) read(d *sdp.SessionDescription, m *sdp.MediaDescription) er
 		return errors.New("a media section has no formats, or its a=mid is too long")
 	}
 	s := section{media: m.MediaName.Media, protocol: strings.Join(m.MediaName.Protos, "/"), mid: mid}
-	if s.media != "audio" { // video, a data channel: rejected in the answer
+	if s.media != "audio" { // video or a data channel
+		if mids := bundleOf(d); s.media == "video" && len(mids) > 1 && mids[0] == mid && m.MediaName.Port.Value != 0 && len(f.sections) == 0 {
+			s.carrier, s.format = true, m.MediaName.Formats[0]
+			s.attributes = slices.DeleteFunc(slices.Clone(m.Attributes), func(a sdp.Attribute) bool {
+				return a.Key != "rtpmap" && a.Key != "fmtp" || !strings.HasPrefix(a.Value, s.format+" ") || strings.ContainsAny(a.Value, "\r\n")
+			})
+		}
 		f.sections = append(f.sections, s)
 		return nil
 	}
@@ -241,15 +250,18 @@ func typesOf(m *sdp.MediaDescription) (t payloadTypes, ok bool) {
 			}
 		}
 	}
-	find := func(format string) (uint8, string) {
+	find := func(formats ...string) (uint8, string) {
 		for _, number := range m.MediaName.Formats {
-			if n, err := strconv.Atoi(number); err == nil && n > 0 && n < 128 && named[number] == format {
+			if n, err := strconv.Atoi(number); err == nil && n > 0 && n < 128 && slices.Contains(formats, named[number]) {
 				return uint8(n), number
 			}
 		}
 		return 0, ""
 	}
 	opus, number := find("opus/48000/2")
+	if opus == 0 { // RFC 7587 §7 requires that spelling, but GStreamer copies whatever the pipeline's author has written
+		opus, number = find("opus/48000", "opus/48000/1", "x-gst-opus-draft-spittka-00/48000", "x-gst-opus-draft-spittka-00/48000/2")
+	}
 	if opus == 0 {
 		return t, false
 	}
@@ -265,159 +277,19 @@ func (f *offerFacts) bundled(d *sdp.SessionDescription) error {
 	if len(f.tracks) == 1 {
 		return nil
 	}
-	group, _ := d.Attribute("group")
-	mids := strings.Fields(group)
-	if len(mids) == 0 || mids[0] != "BUNDLE" {
-		return errNoBundle
-	}
 	for _, s := range f.sections {
-		if s.audio && (s.mid == "" || !slices.Contains(mids[1:], s.mid)) {
+		if s.audio && !slices.Contains(bundleOf(d), s.mid) {
 			return errNoBundle
 		}
 	}
 	return nil
 }
 
-// answer makes a session's answer. Its candidates are the server's addresses, wherever the socket is bound.
-func (f *offerFacts) answer(n *Session, certificate string) (string, error) {
-	d := sdp.SessionDescription{
-		Origin:           sdp.Origin{Username: "-", SessionID: rand.Uint64() >> 2, SessionVersion: 2, NetworkType: "IN", AddressType: "IP4", UnicastAddress: "0.0.0.0"},
-		SessionName:      "-",
-		TimeDescriptions: []sdp.TimeDescription{{}},
+// bundleOf returns the mids of the sections that share a transport.
+func bundleOf(d *sdp.SessionDescription) []string {
+	group, _ := d.Attribute("group")
+	if words := strings.Fields(group); len(words) > 0 && words[0] == "BUNDLE" {
+		return words[1:]
 	}
-	mids := "BUNDLE"
-	track := 0
-	for _, s := range f.sections {
-		m := &sdp.MediaDescription{
-			MediaName:             sdp.MediaName{Media: s.media, Port: sdp.RangedPort{Value: 9}, Protos: strings.Split(s.protocol, "/")},
-			ConnectionInformation: &sdp.ConnectionInformation{NetworkType: "IN", AddressType: "IP4", Address: &sdp.Address{Address: "0.0.0.0"}},
-		}
-		if s.mid != "" {
-			m.WithValueAttribute("mid", s.mid)
-		}
-		if s.audio {
-			if s.mid != "" {
-				mids += " " + s.mid
-			}
-			f.transport(m, n, certificate)
-			n.describe(m, track)
-			track++
-		} else { // RFC 3264 §6: the format of a rejected section means nothing, but pion needs a known one for all but 0
-			m.MediaName.Port.Value = 0
-			m.MediaName.Formats = []string{"0"}
-			m.WithPropertyAttribute("inactive")
-		}
-		d.MediaDescriptions = append(d.MediaDescriptions, m)
-	}
-	if mids != "BUNDLE" {
-		d.WithValueAttribute("group", mids)
-	}
-	d.WithPropertyAttribute("ice-lite")
-	b, err := d.Marshal()
-	return string(b), err
-}
-
-// transport writes the transport part of a section.
-func (f *offerFacts) transport(m *sdp.MediaDescription, n *Session, certificate string) {
-	direction, setup := "sendonly", "passive"
-	if f.gives {
-		direction = "recvonly"
-	}
-	if f.passive {
-		setup = "active"
-	}
-	m.WithPropertyAttribute(direction).WithPropertyAttribute("rtcp-mux")
-	// Without reduced-size RTCP (RFC 5506), a listener sends a receiver report with each NACK. Congestion is then
-	// detected within seconds; browsers otherwise report only every five seconds.
-	if f.gives {
-		m.WithPropertyAttribute("rtcp-rsize")
-	}
-	m.WithValueAttribute("ice-ufrag", n.fragment).WithValueAttribute("ice-pwd", n.password)
-	m.WithValueAttribute("fingerprint", "sha-256 "+certificate).WithValueAttribute("setup", setup)
-}
-
-// describe writes the track part of a section.
-func (n *Session) describe(m *sdp.MediaDescription, index int) {
-	t := &n.tracks[index]
-	number := strconv.Itoa(int(t.payload.opus))
-	m.MediaName.Formats = []string{number}
-	m.WithValueAttribute("rtpmap", number+" opus/48000/2").WithValueAttribute("fmtp", number+" "+opusFormat)
-	m.WithValueAttribute("rtcp-fb", number+" nack") // browsers do not offer it for audio, but Chromium uses it
-	if n.mic != nil {                               // the formats that package ingest reads
-		m.WithValueAttribute("ptime", "20").WithValueAttribute("maxptime", "60")
-	}
-	if t.payload.red != 0 {
-		red := strconv.Itoa(int(t.payload.red))
-		m.MediaName.Formats = append(m.MediaName.Formats, red)
-		if n.mic != nil { // a browser sends the format that the answer lists first
-			slices.Reverse(m.MediaName.Formats)
-		}
-		m.WithValueAttribute("rtpmap", red+" red/48000/2").WithValueAttribute("fmtp", red+" "+number+"/"+number)
-	}
-	if t.payload.level != 0 {
-		m.WithValueAttribute("extmap", strconv.Itoa(int(t.payload.level))+" "+audioLevelURI)
-	}
-	if n.mic == nil {
-		// One stream each: tracks of one stream are lip-synced, which would hold all back to the slowest speaker.
-		stream := fmt.Sprintf("room%d audio%d", index, index)
-		ssrc := strconv.FormatUint(uint64(t.ssrc), 10)
-		m.WithValueAttribute("msid", stream)
-		m.WithValueAttribute("ssrc", ssrc+" cname:"+cname).WithValueAttribute("ssrc", ssrc+" msid:"+stream)
-	}
-	if index > 0 { // the first section has the addresses for all
-		return
-	}
-	for _, c := range n.server.candidates() {
-		m.WithValueAttribute("candidate", c)
-	}
-	m.WithPropertyAttribute("end-of-candidates")
-}
-
-// candidates are the host candidates in order of preference (RFC 8445 §5.1.2.1). TCP candidates are passive (RFC 6544 §4.2,
-// direction preference 4).
-func (s *Server) candidates() (list []string) {
-	addresses := *s.addresses.Load()
-	for i, a := range addresses {
-		priority := 126<<24 | (65535-i)<<8 | 255
-		list = append(list, fmt.Sprintf("%d 1 udp %d %s %d typ host", i+1, priority, a.Addr().Unmap(), a.Port()))
-	}
-	var tcp []netip.AddrPort
-	if s.streams.listener != nil {
-		tcp = slices.Clone(addresses)
-	}
-	for _, a := range *s.tcpAddresses.Load() {
-		if !slices.Contains(tcp, a) {
-			tcp = append(tcp, a)
-		}
-	}
-	for i, a := range tcp {
-		priority := 126<<24 | (4<<13|8191-i)<<8 | 255
-		list = append(list, fmt.Sprintf("%d 1 tcp %d %s %d typ host tcptype passive", len(addresses)+i+1, priority, a.Addr().Unmap(), a.Port()))
-	}
-	return list
-}
-
-// describeICE is the fragment that tells a client the session's credentials (RFC 8840 §9). The caller holds Server.mu.
-func (n *Session) describeICE() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "a=ice-lite\r\nm=audio 9 UDP/TLS/RTP/SAVPF %d\r\n", n.tracks[0].payload.opus)
-	if n.mid != "" {
-		fmt.Fprintf(&b, "a=mid:%s\r\n", n.mid)
-	}
-	fmt.Fprintf(&b, "a=ice-ufrag:%s\r\na=ice-pwd:%s\r\n", n.fragment, n.password)
-	for _, c := range n.server.candidates() {
-		fmt.Fprintf(&b, "a=candidate:%s\r\n", c)
-	}
-	b.WriteString("a=end-of-candidates\r\n")
-	return b.String()
-}
-
-// mid is that of the first audio section.
-func (f *offerFacts) mid() string {
-	for _, s := range f.sections {
-		if s.audio {
-			return strings.Clone(s.mid) // a substring would keep the whole offer in memory
-		}
-	}
-	return ""
+	return nil
 }

@@ -40,6 +40,9 @@ func TestReadOffer(t *testing.T) {
 		{name: "10 ms at most", offer: head + audio("a=recvonly", "a=maxptime:10"), tracks: 1, frames: 1},
 		{name: "60 ms at most", offer: head + audio("a=recvonly", "a=maxptime:60"), tracks: 1, frames: 3},
 		{name: "120 ms at most", offer: head + audio("a=recvonly", "a=maxptime:120"), tracks: 1, frames: 5},
+		{name: "Opus without channels", offer: head + strings.Replace(audio(), "opus/48000/2", "OPUS/48000", 1), tracks: 1, frames: 5},
+		{name: "Opus with one channel", offer: head + strings.Replace(audio(), "opus/48000/2", "Opus/48000/1", 1), tracks: 1, frames: 5},
+		{name: "Opus at another rate", offer: head + strings.Replace(audio(), "48000", "16000", 1), why: "Opus at 48 kHz"},
 		{name: "bare line feeds", offer: strings.ReplaceAll(head+audio("a=recvonly"), "\r", ""), tracks: 1, frames: 5},
 
 		{name: "empty", why: "no audio"},
@@ -124,6 +127,32 @@ func TestAnswer(t *testing.T) {
 	}
 }
 
+// GStreamer needs the transport's attributes in every section, and sends its audio over the transport of the bundle's first section.
+func TestAnswerToAnEncoderWithVideo(t *testing.T) {
+	s, _ := still(t, nil, 1)
+	video := "m=video 9 UDP/TLS/RTP/SAVPF 101 102\r\na=mid:v\r\na=rtpmap:101 H264/90000\r\na=fmtp:101 packetization-mode=1\r\na=rtpmap:102 VP8/90000\r\n"
+	for _, c := range []struct {
+		bundle, sections string
+		want             []string
+	}{
+		{"a v", audio("a=mid:a") + video, []string{"a=group:BUNDLE a\r\n", "m=video 0 "}},
+		{"v a", video + audio("a=mid:a", "a=bundle-only"), []string{
+			"a=group:BUNDLE v a\r\n", "m=video 9 UDP/TLS/RTP/SAVPF 101\r\n", "a=rtpmap:101 H264/90000\r\na=fmtp:101 packetization-mode=1\r\na=candidate:1 ",
+		}},
+	} {
+		offer := offerHead + "a=group:BUNDLE " + c.bundle + "\r\n" + credentialsOffered + c.sections
+		_, answer, err := s.Publish(t.Context(), offer, ingest.PacketWriterFunc(func(ingest.Packet) {}))
+		for _, want := range append(c.want, "a=mid:v\r\na=inactive\r\n") {
+			if !strings.Contains(answer, want) {
+				t.Errorf("BUNDLE %s: error = %v, want %q in\n%s", c.bundle, err, want, answer)
+			}
+		}
+		if strings.Count(answer, "a=fingerprint:") != 2 || strings.Count(answer, "a=ice-pwd:") != 2 {
+			t.Errorf("BUNDLE %s: a section has no transport:\n%s", c.bundle, answer)
+		}
+	}
+}
+
 // Whoever comes after the machine's addresses have changed is offered those of now.
 func TestNewcomersAreOfferedTodaysAddresses(t *testing.T) {
 	s, _ := still(t, nil, 1)
@@ -165,7 +194,8 @@ func FuzzOffer(f *testing.F) {
 		if err := parsed.UnmarshalString(answer); err != nil {
 			t.Fatalf("the answer does not parse: %v\n%s", err, answer)
 		}
-		if strings.Count(answer, "a=candidate") != 1 || !strings.Contains(answer, "a=setup:passive") && !strings.Contains(offer, "passive") || !strings.Contains(answer, "a=ice-lite") {
+		bundles := min(1, strings.Count(answer, "\nm=video 9 ")) // a carrier repeats the candidates
+		if strings.Count(answer, "\na=candidate") != 1+bundles || !strings.Contains(answer, "a=setup:passive") && !strings.Contains(offer, "passive") || !strings.Contains(answer, "a=ice-lite") {
 			t.Fatalf("not the answer of a lite agent, passive where it may be:\n%s", answer)
 		}
 		if len(parsed.MediaDescriptions) > mediaMax {
