@@ -9,6 +9,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/audit"
+	"rotunda/internal/dependency"
 	"rotunda/node/admin"
 	"rotunda/node/internal/httpserver"
 	"rotunda/node/media"
@@ -64,7 +65,11 @@ func (n *Node) auditAdmin(r *http.Request, e audit.Entry) {
 type adminNode struct{ *Node }
 
 func (n adminNode) PortAccess() admin.PortAccess {
-	return admin.PortAccess{Username: media.PortCheckUser, Password: n.media.PortCheckPassword()}
+	a := admin.PortAccess{Username: media.PortCheckUser, Password: n.media.PortCheckPassword()}
+	if f := n.sockets.reach.Fault(n.media.Addresses()); f != nil {
+		a.Fault = dependency.Diagnose(f)
+	}
+	return a
 }
 
 func (n adminNode) Rooms() []control.Summary { return n.services.Load().control.RoomsWithOverlay() }

@@ -152,6 +152,9 @@ func CheckBranding(cfg config.Config) error {
 
 // CheckMedia returns an error if browsers may be unable to reach the media port.
 func CheckMedia(ctx context.Context, cfg config.Config) error {
+	if f := candidates.CheckReach(ctx, network.System(), cfg); f != nil {
+		return fmt.Errorf("%w: %s", f, f.Remedy)
+	}
 	return candidates.Check(ctx, network.System(), cfg)
 }
 

@@ -33,6 +33,7 @@ func (n *Node) registerProblems() {
 	l.RegisterOne(problem.Stalled, n.Stalled)
 	l.RegisterOne(problem.Unhealthy, func() string { return n.verdict.Load().failure })
 	l.Register(problem.Audio, func() []string { return n.verdict.Load().warnings })
+	l.RegisterOne(problem.Audio, func() string { return n.sockets.reach.Problem(n.media.Addresses()) })
 	l.RegisterOne(problem.Isolated, func() string {
 		if partition := n.monitor.Partition(); partition.Isolated {
 			return drain.DescribeIsolation(partition)

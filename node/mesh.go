@@ -1,7 +1,6 @@
 package node
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -46,7 +45,7 @@ func (n *Node) openMesh() error {
 		Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
 	})
 	if err != nil {
-		return errors.Join(err, links.Close())
+		return err // cascade.New has closed links
 	}
 	if n.isEdge {
 		n.uplink = edge.NewUplink(n.self(), n.mesh, n.logger)

@@ -12,7 +12,6 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -159,7 +158,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 		return nil, errors.Join(err, n.closeSockets())
 	}
 	if err := n.openMesh(); err != nil {
-		return nil, errors.Join(fmt.Errorf("cascade: %w", err), n.closeSockets())
+		return nil, errors.Join(err, n.closeSockets())
 	}
 	n.drain = drain.New(drain.Config{
 		Node: cfg.ID, Mesh: n.mesh, Members: n.members, Floods: n.floods, LogAvailable: n.logAvailable, Metrics: n.metrics, Logger: n.logger,

@@ -26,6 +26,7 @@ type sockets struct {
 	metrics    net.Listener // serves only metrics and health checks; nil unless admin.metrics_listen is set
 	joins      net.Listener // admits other nodes; nil unless tls.ca_key or autoscale.issuers is set
 	candidates candidates.Addresses
+	reach      *candidates.Reach
 	refusals   fdlimit.Refusals
 }
 
@@ -64,12 +65,14 @@ func (n *Node) openMedia() error {
 		tcp = n.reserveDescriptors(proxyprotocol.Listen(tcp, config.Networks(n.cfg.Media.ProxyProtocol), n.logger), false, nil)
 	}
 	s := &n.sockets
+	s.reach = candidates.NewReach(n.env.Network, n.cfg)
 	_, tlsPort := webserver.PublicTLS(n.cfg)
 	s.candidates, err = candidates.New(n.names, n.cfg, udp.LocalAddr().(*net.UDPAddr).AddrPort(), tcpAddress(s.web).Addr(), tlsPort)
 	if err == nil {
 		n.media, err = media.New(media.Config{
 			Conn: udp, TCP: tcp, Addresses: s.candidates.Offered(), CPU: n.env.CPU, Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
 			NewTranscoder: func() (media.Transcoder, error) { return opus.NewTranscoder() }, Outcomes: &n.outcomes, Cores: n.quota.Cores,
+			Joined: s.reach.Record,
 		})
 	}
 	if err != nil {
@@ -87,7 +90,7 @@ func (n *Node) refreshCandidates(ctx context.Context) error {
 	if err := candidates.Check(ctx, n.names, n.cfg); err != nil && ctx.Err() == nil {
 		n.logger.Warn("offering only the machine's interface addresses for media", "why", err)
 	}
-	return n.sockets.candidates.Refresh(ctx, n.media, n.logger)
+	return n.sockets.candidates.Refresh(ctx, n.media, n.sockets.reach, n.logger)
 }
 
 // closeSockets closes the sockets opened by openSockets. It is used if the node fails to start.

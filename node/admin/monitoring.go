@@ -40,6 +40,8 @@ type Readiness struct {
 type PortAccess struct {
 	Username string `json:"username"`
 	Password string `json:"password"`
+	// Fault says why clients cannot reach the port, if the node has noticed that.
+	Fault dependency.Diagnosis `json:"fault,omitzero"`
 }
 
 func (c *Core) metrics(w http.ResponseWriter, r *http.Request) error {

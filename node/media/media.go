@@ -107,10 +107,12 @@ type Config struct {
 	Cores        float64              // the process's CPU quota; 0: GOMAXPROCS
 	// NewTranscoder makes the transcoder of a room's low-bitrate rendition. If it is nil, frames are only merged.
 	NewTranscoder func() (Transcoder, error)
-	Outcomes      *outcome.Recorder  // may be nil
-	Metrics       *metrics.Set       // nil: not counted
-	Watchdog      *watchdog.Watchdog // nil: stalls are not detected
-	Logger        *slog.Logger       // nil: silent
+	Outcomes      *outcome.Recorder // may be nil
+	// Joined is called when a session that counts as a join has connected, or has ended without. It may be nil, and must not block.
+	Joined   func(client string, connected bool)
+	Metrics  *metrics.Set       // nil: not counted
+	Watchdog *watchdog.Watchdog // nil: stalls are not detected
+	Logger   *slog.Logger       // nil: silent
 }
 
 // Server answers the offers of listeners and speakers.
@@ -121,6 +123,7 @@ type Server struct {
 	listenersMax, speakersMax atomic.Int64
 	metrics                   *metrics.Set
 	outcomes                  *outcome.Recorder
+	joined                    func(client string, connected bool)
 	logger                    *slog.Logger
 	watchdog                  *watchdog.Watchdog
 	socket                    socket
@@ -176,7 +179,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("media: %v", err)
 	}
 	s := &Server{
-		clock: newMonotonic(), metrics: cfg.Metrics, outcomes: cfg.Outcomes,
+		clock: newMonotonic(), metrics: cfg.Metrics, outcomes: cfg.Outcomes, joined: cfg.Joined,
 		logger: cfg.Logger, watchdog: cfg.Watchdog, socket: sock, newTranscoder: cfg.NewTranscoder, portCheckPassword: rand.Text(),
 		byFragment: map[string]*Session{}, byAddress: map[netip.AddrPort]*Session{}, sessions: map[*Session]struct{}{},
 	}
@@ -184,6 +187,9 @@ func New(cfg Config) (*Server, error) {
 	s.OfferTCP(nil)
 	if s.metrics == nil {
 		s.metrics = metrics.Discard()
+	}
+	if s.joined == nil {
+		s.joined = func(string, bool) {}
 	}
 	if s.logger == nil {
 		s.logger = slog.New(slog.DiscardHandler)
@@ -407,5 +413,6 @@ func (s *Server) remove(n *Session) {
 	if !n.wasUp && n.counts && time.Since(n.asked) > abandonedWithin {
 		s.metrics.Joins.With("failed").Inc()
 		s.outcomes.NeverConnected(n.client)
+		s.joined(n.client, false)
 	}
 }

@@ -364,6 +364,7 @@ func (n *Session) connectedNow(sender *srtp.Sender, secrets *secrets) {
 		if n.counts {
 			n.server.metrics.Joins.With("ok").Inc()
 			n.server.outcomes.Connected()
+			n.server.joined(n.client, true)
 			n.client = ""
 		}
 	}

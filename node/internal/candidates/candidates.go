@@ -206,9 +206,11 @@ func Public(ctx context.Context, n network.Network, cfg config.Config) ([]netip.
 	return []netip.AddrPort{address}, err
 }
 
-// Refresh keeps the ICE candidates of new sessions up to date as the machine's addresses change, until ctx ends.
-func (p Addresses) Refresh(ctx context.Context, server *media.Server, logger *slog.Logger) error {
+// Refresh keeps the ICE candidates of new sessions up to date as the machine's addresses change, until ctx ends. It logs the problems of reach.
+func (p Addresses) Refresh(ctx context.Context, server *media.Server, reach *Reach, logger *slog.Logger) error {
 	var offered []netip.AddrPort
+	var judged time.Time
+	var logged string
 	for began := time.Now(); ; {
 		if len(p.resolved) == 0 || time.Since(began) >= resolveEvery {
 			began = time.Now()
@@ -226,6 +228,17 @@ func (p Addresses) Refresh(ctx context.Context, server *media.Server, logger *sl
 			server.OfferTCP(p.OfferedTCP())
 			if err := server.Offer(now); err != nil {
 				logger.Warn("cannot update the media addresses", "error", err)
+			}
+		}
+		if judged.IsZero() || time.Since(judged) >= resolveEvery {
+			judged = time.Now()
+			reach.resolve(ctx, offered)
+		}
+		if problem := reach.Problem(server.Addresses()); problem != logged {
+			if logged = problem; problem != "" {
+				logger.Warn("clients cannot reach this node", "problem", problem)
+			} else {
+				logger.Info("clients can reach this node again")
 			}
 		}
 		if !wait.Sleep(ctx, interfacesEvery) {

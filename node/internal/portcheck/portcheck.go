@@ -112,7 +112,13 @@ func (c checker) media(ctx context.Context) (string, error) {
 		return "", dependency.Keys{Address: "media.advertise"}.Fault(err)
 	}
 	access, running := c.running(ctx)
+	if d := access.Fault; d.Error != "" {
+		return "", &dependency.Fault{Cause: d.Cause, Key: d.Key, Remedy: d.Remedy, Err: errors.New(d.Error)}
+	}
 	if !running {
+		if f := candidates.CheckReach(ctx, c.net, c.cfg); f != nil {
+			return "", f
+		}
 		conn, err := c.net.ListenPacket(c.cfg.Media.Listen)
 		if err != nil {
 			return "", cannotListen("media.listen", err)
