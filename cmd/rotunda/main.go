@@ -83,6 +83,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	if err == nil {
 		return exitDone
 	}
+	if advice := cli.ContainerAdvice(err); advice != "" {
+		defer fmt.Fprintln(t.Err, "rotunda:", advice)
+	}
 	var problems config.Problems
 	switch {
 	case errors.Is(err, nodedrain.ErrRestart) && ctx.Err() != nil:
@@ -103,6 +106,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	}
 	fmt.Fprintf(t.Err, "rotunda: %v\n", err)
 	if errors.Is(err, settings.ErrRemoved) {
+		fmt.Fprint(t.Err, cli.Advice("", "rotunda: remove the container, or its restart policy keeps starting it\n"))
 		return exitRemoved
 	}
 	return exitFailed

@@ -145,7 +145,7 @@ func (s *Staged) CheckStopped(ctx context.Context) error { return s.checkConflic
 
 func (s *Staged) checkConflicts(ctx context.Context, local bool) error {
 	if local && s.nodeRuns(ctx) {
-		return errors.New("a node is running on this machine: stop it first, or use --service if systemd runs it")
+		return errors.New("a node is running on this machine: stop it or its container first, or use --service if systemd runs it")
 	}
 	return cmp.Or(checkOriginal(ctx, s.r.Network, s.About), ctx.Err())
 }

@@ -89,6 +89,7 @@ func printInvitation(t *cli.Terminal, created join.CreatedToken, asJSON bool) er
 	case created.Permanent:
 		fmt.Fprintf(t.Err, "Run this on the new %s node before %s. Replace NAME with that machine's domain name.\n", cli.RoleName(!created.Trusted), until)
 		fmt.Fprintf(t.Out, "rotunda node --join %s --domain NAME --service\n", created.Invitation)
+		fmt.Fprint(t.Err, cli.Advice("", "For a container, pass the token in "+cli.EnvJoin+" and the name in "+cli.EnvDomain+" (docs/operate/containers.md).\n"))
 	default:
 		fmt.Fprintf(t.Err, "Run this on each machine of the pool. Token %s admits them until %s, and cannot be shown again.\n", created.ID, until)
 		fmt.Fprintf(t.Out, "rotunda node --join %s\n", created.Invitation)

@@ -71,6 +71,7 @@ func backUp(ctx context.Context, t *cli.Terminal, addr, file string, recipients 
 		err = write(t.Out)
 	} else if err = backup.WriteFile(file, write); err == nil {
 		fmt.Fprintf(t.Out, "wrote %s\n", file)
+		fmt.Fprint(t.Err, cli.Advice("", "The file is in the container. Copy it out with `docker cp CONTAINER:"+cli.AbsolutePath(file)+" .`, or use `backup -`.\n"))
 	}
 	if err != nil {
 		return err
@@ -137,6 +138,9 @@ restored into the node that is configured on this machine. The exit status is 1 
 }
 
 func restore(ctx context.Context, t *cli.Terminal, from string, o restoreOptions) error {
+	if o.service && cli.InContainer() {
+		return errNoService
+	}
 	local := cli.LocalSource(o.config, o.data).WithDefaultFile()
 	r := backup.Restore{Data: local.Flags["data"], NewLog: o.newLog, DefaultConfig: join.DefaultFile, Local: func() (backup.About, error) {
 		cfg, err := local.Load()
@@ -178,7 +182,8 @@ func restore(ctx context.Context, t *cli.Terminal, from string, o restoreOptions
 	if o.service {
 		return cmp.Or(startService(ctx, t), incomplete)
 	}
-	fmt.Fprintln(t.Out, "Start the node with `systemctl enable --now rotunda`, or run `rotunda node` with its earlier flags.")
+	fmt.Fprintln(t.Out, cli.Advice("Start the node with `systemctl enable --now rotunda`, or run `rotunda node` with its earlier flags.",
+		"Start the node's container with this volume, and with its earlier ports and variables."))
 	return incomplete
 }
 

@@ -191,6 +191,9 @@ func configEdit(ctx context.Context, t *cli.Terminal, m operate.Mesh) error {
 	if err != nil {
 		return err
 	}
+	if cli.InContainer() && os.Getenv("VISUAL")+os.Getenv("EDITOR") == "" {
+		return errors.New("the container has no editor: use `rotunda config get` and `rotunda config set`")
+	}
 	cfg, _ := o.Values.Config() // the keys of a later release stay as they are
 	text, err1 := cfg.YAML()
 	file, err2 := os.CreateTemp("", "rotunda-*.yaml")

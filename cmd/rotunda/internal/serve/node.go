@@ -110,6 +110,9 @@ func startNode(t *cli.Terminal, c *cobra.Command, o nodeOptions) error {
 	}
 	first, process := false, settings.Process{Pool: pool}
 	if pool == nil {
+		if cli.InContainer() { // the image's own command reads that file
+			source = source.WithDefaultFile()
+		}
 		first, err = o.setup.generate(ctx, source, invitation)
 	}
 	if err == nil && !o.check && !o.setup.service {

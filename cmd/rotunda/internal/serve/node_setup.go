@@ -39,6 +39,9 @@ var storedKeys = []string{"id", "region", "host"}
 
 // checkService refuses the flags that the service would not get.
 func (o *setupOptions) checkService(s join.Source, pool bool) error {
+	if o.service && cli.InContainer() {
+		return errNoService
+	}
 	for _, key := range slices.Sorted(maps.Keys(s.Flags)) {
 		if o.service && !slices.Contains(storedKeys, key) {
 			return cli.Usagef("--service: the service would not get %s; set it in %s", key, join.DefaultFile)
@@ -70,7 +73,7 @@ func (o *setupOptions) generate(ctx context.Context, s join.Source, invitation *
 		return false, err
 	}
 	if id, err := cli.NodeAt(ctx, given.Admin.Listen); err == nil { // the service would keep running as that node
-		return false, fmt.Errorf("node %s is still running at %s: stop it first, with `systemctl stop rotunda`", id, given.Admin.Listen)
+		return false, fmt.Errorf("node %s is still running at %s: stop it first, with `%s stop rotunda`", id, given.Admin.Listen, cli.Advice("systemctl", "docker"))
 	}
 	if invitation == nil {
 		return true, errors.Join(settings.Found(s, domain), adopt(given.Data, o.service))
@@ -135,8 +138,10 @@ func (o *setupOptions) checkSameNode(s join.Source, domain string, invitation *j
 	if invitation != nil || invited(s).WasInvited() {
 		next = "join with an unused invitation, which decides the region and the role"
 	}
+	data := filepath.Dir(s.Dir())
+	reset := cli.Advice(fmt.Sprintf("`systemctl stop rotunda; mv %[1]s %[1]s.old` here", data), "give the container an empty volume")
 	return cli.Usagef("%[1]s has node %[2]s, which %[3]s. Nothing has changed. To start again, run `rotunda remove %[2]s` on a core node if the mesh has others, "+
-		"then `systemctl stop rotunda; mv %[1]s %[1]s.old` here, and %[4]s", filepath.Dir(s.Dir()), cfg.ID, differs, next)
+		"then %[4]s, and %[5]s", data, cfg.ID, differs, reset, next)
 }
 
 // catchUp fetches the settings of a permanent node and renews its certificate, which may both be outdated after a stop.

@@ -12,6 +12,8 @@ import (
 // serviceName names the systemd unit and its user.
 const serviceName = "rotunda"
 
+var errNoService = cli.Usagef("--service needs systemd: in a container, leave it out (docs/operate/containers.md)")
+
 // systemctl runs a command on the node's systemd unit.
 func systemctl(ctx context.Context, args ...string) error {
 	args = append(args, serviceName)
