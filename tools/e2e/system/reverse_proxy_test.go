@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -18,7 +19,7 @@ func TestReverseProxies(t *testing.T) {
 	f.StartNode(`http: {listen: "127.0.0.1:8080", url: "https://` + e2e.PublicAddress + `", trusted_proxies: [127.0.0.1]}`)
 	local := strings.NewReplacer("fra-1.example.org", e2e.PublicAddress, "/etc/rotunda", f.Dir)
 	caddy := "{\nadmin off\n}\n" + strings.Replace(local.Replace(e2e.NetworksSnippet(t, "caddyfile")), "{", "{\ntls web.crt web.key", 1)
-	nginx := "daemon off; master_process off; user root; pid nginx.pid; events {} http { access_log off; gzip on; gzip_types *;\n"
+	nginx := "daemon off; master_process off; user root; pid nginx.pid;\n" + e2e.NetworksSnippet(t, "conf") + "http { access_log off; gzip on; gzip_types *;\n"
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		nginx += kind + "_temp_path " + kind + ";\n"
 	}
@@ -37,7 +38,27 @@ func TestReverseProxies(t *testing.T) {
 		}
 		wantUnbuffered(t, command[0], room+"/listen.opus", "OpusHead")
 		wantAudioSocket(t, command[0], room+"/audio?token="+ada.Token)
+		wantCrowd(t, command[0], room+"/events?brief=true")
 		stopProxy()
+	}
+}
+
+// wantCrowd opens an event feed for each of many listeners, on a connection of its own.
+func wantCrowd(t *testing.T, proxy, url string) {
+	t.Helper()
+	listeners := 500 // nginx's default allows half as many
+	if os.Getenv("ROTUNDA_THOROUGH") != "" {
+		listeners = 5000
+	}
+	for i := range listeners {
+		response, err := http.Get(url) // HTTP/1.1, so an open response keeps its connection
+		if err != nil {
+			t.Fatalf("%s: listener %d: %v", proxy, i+1, err)
+		}
+		defer response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			t.Fatalf("%s: listener %d: status %d", proxy, i+1, response.StatusCode)
+		}
 	}
 }
 
