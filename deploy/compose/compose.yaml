@@ -7,16 +7,16 @@
 # To reach the nodes from other machines, set ADVERTISE_IP to this machine's IPv4 address, in the environment or in a
 # file .env in this directory. Behind NAT, set it to the public address, and BIND_IP to a local one or 0.0.0.0. Anyone
 # who can reach that address can host rooms, over plain HTTP, where browsers do not allow microphone access.
-# Prometheus and Grafana stay on 127.0.0.1.
+# Prometheus and Grafana stay on 127.0.0.1. Firefox needs ADVERTISE_IP unless Docker runs directly on this machine, as on Linux.
 name: rotunda
 
 x-node: &node
   image: rotunda
   pull_policy: never # us-east builds the image for all services
-  restart: on-failure
+  restart: unless-stopped
   stop_grace_period: 45s
   read_only: true
-  tmpfs: [/tmp]
+  tmpfs: ["/tmp:mode=1777"]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
@@ -32,7 +32,7 @@ services:
     <<: *node
     build: {context: ../.., dockerfile: deploy/container/Dockerfile}
     volumes: ["./us-east/node.yaml:/etc/rotunda/node.yaml:ro", "keys:/etc/rotunda/keys:ro", "us-east:/var/lib/rotunda"]
-    environment: {ROTUNDA_HTTP_URL: "${ADVERTISE_IP:+http://${ADVERTISE_IP}:8080}", ROTUNDA_MEDIA_ADVERTISE: "${ADVERTISE_IP:-}"}
+    environment: {ROTUNDA_HTTP_URL: "${ADVERTISE_IP:+http://${ADVERTISE_IP:-}:8080}", ROTUNDA_MEDIA_ADVERTISE: "${ADVERTISE_IP:-}"}
     ports:
       - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8080:8080/tcp"
       - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8081:8081/udp"
@@ -42,7 +42,7 @@ services:
   eu-west:
     <<: *node
     volumes: ["./eu-west/node.yaml:/etc/rotunda/node.yaml:ro", "keys:/etc/rotunda/keys:ro", "eu-west:/var/lib/rotunda"]
-    environment: {ROTUNDA_HTTP_URL: "${ADVERTISE_IP:+http://${ADVERTISE_IP}:8180}", ROTUNDA_MEDIA_ADVERTISE: "${ADVERTISE_IP:-}"}
+    environment: {ROTUNDA_HTTP_URL: "${ADVERTISE_IP:+http://${ADVERTISE_IP:-}:8180}", ROTUNDA_MEDIA_ADVERTISE: "${ADVERTISE_IP:-}"}
     ports:
       - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8180:8080/tcp"
       - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8181:8181/udp"
@@ -52,7 +52,7 @@ services:
   ap-south:
     <<: *node
     volumes: ["./ap-south/node.yaml:/etc/rotunda/node.yaml:ro", "keys:/etc/rotunda/keys:ro", "ap-south:/var/lib/rotunda"]
-    environment: {ROTUNDA_HTTP_URL: "${ADVERTISE_IP:+http://${ADVERTISE_IP}:8280}", ROTUNDA_MEDIA_ADVERTISE: "${ADVERTISE_IP:-}"}
+    environment: {ROTUNDA_HTTP_URL: "${ADVERTISE_IP:+http://${ADVERTISE_IP:-}:8280}", ROTUNDA_MEDIA_ADVERTISE: "${ADVERTISE_IP:-}"}
     ports:
       - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8280:8080/tcp"
       - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8281:8281/udp"
@@ -61,7 +61,7 @@ services:
 
   prometheus:
     image: prom/prometheus:v3.5.0
-    restart: on-failure
+    restart: unless-stopped
     command: ["--config.file=/etc/prometheus/prometheus.yml", "--storage.tsdb.path=/prometheus"]
     volumes: ["./prometheus/prometheus.yml:/etc/prometheus/prometheus.yml:ro", "../prometheus/rules.yml:/etc/prometheus/rules.yml:ro", "prometheus:/prometheus"]
     ports: ["127.0.0.1:9091:9090/tcp"]
@@ -69,7 +69,7 @@ services:
 
   grafana:
     image: grafana/grafana:12.2.0
-    restart: on-failure
+    restart: unless-stopped
     environment: {GF_AUTH_ANONYMOUS_ENABLED: "true", GF_AUTH_ANONYMOUS_ORG_ROLE: Viewer, GF_ANALYTICS_REPORTING_ENABLED: "false"}
     volumes: ["./grafana/sources.yaml:/etc/grafana/provisioning/datasources/rotunda.yaml:ro", "./grafana/dashboards.yaml:/etc/grafana/provisioning/dashboards/rotunda.yaml:ro", "../grafana:/var/lib/grafana/dashboards:ro"]
     ports: ["127.0.0.1:3000:3000/tcp"]

@@ -283,7 +283,7 @@ func TestChartNodesStart(t *testing.T) {
 		mounts := map[string]string{}
 		for _, m := range c.VolumeMounts {
 			if from[m.Name] != "" {
-				mounts[m.MountPath] = from[m.Name]
+				mounts[m.MountPath] = filepath.Join(from[m.Name], m.SubPath)
 			}
 		}
 		for _, v := range spec.Volumes {
@@ -298,6 +298,9 @@ func TestChartNodesStart(t *testing.T) {
 		said, err := inContainer(t.Context(), t, container(t, mounts), variables, append(slices.Clone(c.Args), "--check")...)
 		if err != nil || !strings.HasPrefix(said, "good: node fra-0 in eu-central") {
 			t.Errorf("%s: %v\n%s", s.name, err, said)
+		}
+		if links, err := inContainer(t.Context(), t, container(t, mounts), variables, "console"); err != nil || !strings.Contains(links, "/console#token=") {
+			t.Errorf("%s: rotunda console: %v\n%s", s.name, err, links)
 		}
 		good, _, _ := strings.Cut(said, "\n") // advice may follow
 		if url := good[strings.LastIndex(good, " ")+1:]; value("ROTUNDA_HTTP_URL") != "" && url != value("ROTUNDA_HTTP_URL") {
@@ -398,26 +401,17 @@ func or(a, b string) string {
 	return a
 }
 
-// A pod that ends drains for less time than Kubernetes gives it, is asked where the node answers, and is one of few that end at once.
+// A pod that ends drains for less time than Kubernetes gives it, and is one of few that end at once.
 func TestChartDrains(t *testing.T) {
-	root, err := image()
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, s := range installs {
 		all := objects(t, s.values)
 		spec, c := pod(t, all)
-		command := c.Lifecycle.PreStop.Exec.Command
-		deadline, err := time.ParseDuration(command[len(command)-1])
+		deadline, err := time.ParseDuration(c.Args[slices.Index(c.Args, "--drain-timeout")+1])
 		if err != nil || time.Duration(*spec.TerminationGracePeriodSeconds)*time.Second < deadline+20*time.Second {
 			t.Errorf("%s: %d s to end, and %v of it to drain (%v)", s.name, *spec.TerminationGracePeriodSeconds, deadline, err)
 		}
-		if command[0] != "/usr/bin/rotunda" {
-			t.Errorf("%s: before it stops: %v", s.name, command)
-		}
-		// The command is one that the binary understands: it looks for the node, and finds none here.
-		if said := failBinary(t, root, append(command[1:], "--admin", "127.0.0.1:1")...); !strings.Contains(said, "no node answers") {
-			t.Errorf("%s: %s", s.name, said)
+		if c.Lifecycle != nil {
+			t.Errorf("%s: a preStop hook delays SIGTERM, whose drain ends early if the node has no peer", s.name)
 		}
 		if c.LivenessProbe.HTTPGet.Path != "/healthz" || c.ReadinessProbe.HTTPGet.Path != "/readyz" {
 			t.Errorf("%s: a node that drains is not ready, and lives", s.name)

@@ -221,7 +221,7 @@ func TestComposeSchema(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bad := strings.Replace(string(b), "restart: on-failure", "restrat: on-failure", 1)
+	bad := strings.Replace(string(b), "restart:", "restrat:", 1)
 	_, err = loader.LoadWithContext(context.WithoutCancel(t.Context()), types.ConfigDetails{
 		WorkingDir: composeFolder, ConfigFiles: []types.ConfigFile{{Filename: "compose.yaml", Content: []byte(bad)}}, Environment: types.Mapping{},
 	})

@@ -110,6 +110,9 @@ func TestMain(m *testing.M) {
 	os.Exit(status)
 }
 
+// withoutChown lets any user run the container files' commands. TestContainers checks the owners in a real image.
+const withoutChown = "chown() { :; }; "
+
 func buildImage() (root string, err error) {
 	imageFolder, err = os.MkdirTemp("", "rotunda-image-")
 	if err != nil {
@@ -133,7 +136,7 @@ func buildImage() (root string, err error) {
 	}
 	for _, run := range commands[*instructions.RunCommand](stages[len(stages)-2]) {
 		line := strings.ReplaceAll(strings.Join(run.CmdLine, " "), "/out/", imageFolder+"/out/")
-		c := exec.Command("sh", "-euc", line)
+		c := exec.Command("sh", "-euc", withoutChown+line)
 		c.Dir, c.Env = source, append(os.Environ(), "REVISION=test")
 		if said, err := c.CombinedOutput(); err != nil {
 			return "", &failure{line, string(said)}

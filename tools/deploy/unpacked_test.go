@@ -54,7 +54,7 @@ func TestComposeFromTheArchive(t *testing.T) {
 		}
 	}
 	for _, run := range commands[*instructions.RunCommand](stages[1]) { // TestImageEncodesMP3 covers the first stage
-		c := exec.CommandContext(t.Context(), "sh", "-euc", strings.ReplaceAll(strings.Join(run.CmdLine, " "), "/out/", out+"/"))
+		c := exec.CommandContext(t.Context(), "sh", "-euc", withoutChown+strings.ReplaceAll(strings.Join(run.CmdLine, " "), "/out/", out+"/"))
 		c.Dir = source
 		if said, err := c.CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, said)

@@ -3,7 +3,7 @@ id: ap-south
 region: ap-south
 host: 172.30.7.13 # address in the Compose network; browsers use the published ports
 http: {url: "http://127.0.0.1:8280"}
-media: {listen: ":8281", advertise: [127.0.0.1]}
+media: {listen: ":8281", advertise: [127.0.0.1, 172.30.7.13]} # Firefox does not send to loopback
 gossip:
   key_file: keys/gossip.key
   label: compose

@@ -3,7 +3,7 @@ id: eu-west
 region: eu-west
 host: 172.30.7.12 # address in the Compose network; browsers use the published ports
 http: {url: "http://127.0.0.1:8180"}
-media: {listen: ":8181", advertise: [127.0.0.1]}
+media: {listen: ":8181", advertise: [127.0.0.1, 172.30.7.12]} # Firefox does not send to loopback
 gossip:
   key_file: keys/gossip.key
   label: compose

@@ -3,7 +3,7 @@ id: us-east
 region: us-east
 host: 172.30.7.11 # address in the Compose network; browsers use the published ports
 http: {url: "http://127.0.0.1:8080"}
-media: {listen: ":8081", advertise: [127.0.0.1]}
+media: {listen: ":8081", advertise: [127.0.0.1, 172.30.7.11]} # Firefox does not send to loopback
 gossip:
   key_file: keys/gossip.key
   label: compose

@@ -40,7 +40,7 @@ webSecret: ""
 # control opens the control log's ports. Set it if these nodes are listed in config.log.control.
 control: false
 # config accepts any key of the configuration file, such as gossip.seeds, log.control, limits or oidc. It overrides the
-# chart's defaults.
+# chart's defaults. Give files by their absolute paths.
 config:
   gossip:
     label: rotunda

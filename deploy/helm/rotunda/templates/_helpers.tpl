@@ -127,9 +127,9 @@ livenessProbe:
   failureThreshold: 6
 readinessProbe:
   httpGet: {path: /readyz, port: metrics}
-  periodSeconds: 5
+  periodSeconds: 2
   timeoutSeconds: 3
-  failureThreshold: 2
+  failureThreshold: 5
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true

@@ -34,7 +34,8 @@ spec:
         - name: node
           image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          args: [node, --config, /etc/rotunda/config/node.yaml]
+          # SIGTERM drains the node. The drain ends early if no other node can take its clients.
+          args: [node, --config, /etc/rotunda/config/node.yaml, --drain-timeout, {{ .Values.drainSeconds }}s]
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -76,14 +77,11 @@ spec:
             {{- end }}
             - {name: metrics, containerPort: 9091, protocol: TCP}
           {{- include "rotunda.container" . | nindent 10 }}
-          lifecycle:
-            preStop:
-              exec:
-                command: [/usr/bin/rotunda, drain, --self, --force, --deadline, {{ .Values.drainSeconds }}s]
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/rotunda}
             - {name: config, mountPath: /etc/rotunda/config, readOnly: true}
+            - {name: config, mountPath: /etc/rotunda/node.yaml, subPath: node.yaml, readOnly: true} # where the operator's commands look for it
             - {name: keys, mountPath: /etc/rotunda/keys, readOnly: true}
             {{- if .Values.webSecret }}
             - {name: web, mountPath: /etc/rotunda/web, readOnly: true}
