@@ -59,6 +59,7 @@ func TestRecoveryKeyLastsUntilReplaced(t *testing.T) {
 	newGuestBrowser(n).redeemKey(403, next).redeemKey(200, ada.recoveryKey())
 }
 
+// Only the exact key recovers a guest, and bans still apply afterwards.
 func TestRecoveryRefusals(t *testing.T) {
 	n, clock := newGuestNode(t)
 	ada, eve := newGuestBrowser(n).join("Ada"), newGuestBrowser(n).join("Eve")

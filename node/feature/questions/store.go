@@ -16,7 +16,7 @@ import (
 	"rotunda/node/feature/questions/board"
 )
 
-// The keys of the rows. docs/reference/compatibility.md describes their values.
+// The keys of the rows. docs/adr/0037-votes-are-batched-rows.md describes their values.
 const (
 	prefix         = "questions/"
 	questionPrefix = prefix + "question/" // + ID: a board.Question

@@ -8,6 +8,7 @@ import (
 	"testing"
 )
 
+// A restart is refused if the installed binary does not run, so that the node keeps running.
 func TestCheckBinary(t *testing.T) {
 	for content, runs := range map[string]bool{
 		"#!/bin/sh\necho rotunda version 9.0.0": true, "#!/bin/sh\necho other": false, "#!/bin/sh\nexit 1": false, "<html>404</html>": false, "": false,
