@@ -1,6 +1,7 @@
 package expiry
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -62,7 +63,9 @@ func Open(cfg Config) *Clock {
 	c := &Clock{cfg: cfg, started: time.Now()}
 	b, err := os.ReadFile(cfg.File)
 	if err == nil {
-		err = json.Unmarshal(b, &c.readings)
+		d := json.NewDecoder(bytes.NewReader(b))
+		d.DisallowUnknownFields() // a damaged key would otherwise read as the year 1, or as a different period
+		err = d.Decode(&c.readings)
 	}
 	if err != nil {
 		if c.readings = nil; !errors.Is(err, fs.ErrNotExist) {

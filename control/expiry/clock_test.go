@@ -75,6 +75,13 @@ func TestGrace(t *testing.T) {
 			m.start(period)
 			m.setError(0)
 		}},
+		"a damaged key": {left: Grace, story: func(m *machine) {
+			m.stop()
+			if err := os.WriteFile(m.file, []byte(`[{"uptime":1,"tame":"2000-01-01T00:00:00Z"}]`), 0o600); err != nil {
+				m.t.Fatal(err)
+			}
+			m.start(day)
+		}},
 		"a damaged file": {left: Grace, story: func(m *machine) {
 			m.restart(day)
 			time.Sleep(20 * time.Hour)
