@@ -1,7 +1,7 @@
 # Test and lint targets. The Makefile includes this file, so paths are relative to the repository root.
 
 .PHONY: test thorough check lint test-system test-timing screens fuzz kills push-bench drill test-seaweedfs test-kubernetes \
-  prepare prepare-all base-packages packages interop react-example test-go test-web test-realtime test-main-path test-race test-race-realtime \
+  test-containers test-pod prepare prepare-all base-packages packages interop react-example test-go test-web test-realtime test-main-path test-race test-race-realtime \
   test-tools test-nodes test-deploy test-page test-processes test-compat test-overlapped test-sim vulnerabilities \
   replay sweep test-meshes test-replay
 
@@ -92,6 +92,7 @@ lint: bin/staticcheck $(WEB_PACKAGES) ## Run gofmt, go vet, staticcheck, and the
 	$(GO) vet -tags pocketsphinx ./...
 	bin/staticcheck -tags pocketsphinx ./...
 	cd tools && $(GO) vet -tags drill ./... && ../bin/staticcheck ./...
+	cd tools/deploy && $(GO) vet -tags containers,kubernetes . && ../../bin/staticcheck -tags containers,kubernetes .
 	cd client/web && $(NPM) run --silent check
 
 bin/staticcheck: tools/go.mod
@@ -243,12 +244,28 @@ test-seaweedfs: ## Run the object storage tests against SeaweedFS, with and with
 
 # KUBERNETES is a directory whose bin/ contains etcd, Kubernetes and Helm. If it does not, micromamba installs conda-forge's builds there.
 KUBERNETES ?= $(CURDIR)/bin/kubernetes
-test-kubernetes: ## Install and upgrade the Helm chart on a real Kubernetes API server
-	@test -x '$(KUBERNETES)/bin/kube-apiserver' || \
-	  micromamba create -q -y -p '$(KUBERNETES)' -c conda-forge kubernetes-server kubernetes-client kubernetes-helm etcd
+$(KUBERNETES)/bin/kubelet:
+	micromamba create -q -y -p '$(KUBERNETES)' -c conda-forge kubernetes-server kubernetes-node kubernetes-client kubernetes-helm etcd
+test-kubernetes: $(KUBERNETES)/bin/kubelet ## Install and upgrade the Helm chart on a real Kubernetes API server
 	@cd tools/deploy && $(GO) test -vet=off -tags kubernetes -c -o ../../bin/kubernetes.test .
 	cd tools/deploy && PATH='$(KUBERNETES)/bin':"$$PATH" ../apart ../../bin/kubernetes.test \
 	  -test.v -test.run '^TestKubernetes$$' -previous $(lastword $(RELEASES:bin/rotunda-%=%))
+
+# GUEST=1 runs Docker in an emulated guest, which is the default if this machine has no engine. STEPS='one|mesh' selects subtests.
+GUEST ?= $(shell docker info >/dev/null 2>&1 || echo 1)
+GUEST_FOLDER = $(CACHE)/guest-$(firstword $(shell cksum <tools/deploy/guest.sh))
+AS_ROOT = $(if $(filter 0,$(shell id -u)),,sudo)
+in_lab = cd tools/deploy && $(GO) test -vet=off -tags containers -c -o ../../bin/containers.test . && $(AS_ROOT) env PATH='$(KUBERNETES)/bin':"$$PATH":/usr/sbin \
+  unshare --mount --net --pid --fork --kill-child --mount-proc sh -c '"$$@"; exit $$?' sh ../../bin/containers.test -test.v -test.timeout 90m
+.PHONY: guest
+guest: bin/image/usr/bin/ffmpeg
+	@tools/prerequisites guest
+	@test -e '$(GUEST_FOLDER)/disk' || { echo "Building a Debian guest. This takes a few minutes."; $(AS_ROOT) sh tools/deploy/guest.sh '$(GUEST_FOLDER)'; }
+test-containers: build bin/rotunda-fc44fb05 ## Run the manual's commands for containers against a real Docker engine (needs root or sudo)
+	$(if $(GUEST),$(MAKE) guest)
+	$(in_lab) -test.run '^TestContainers$$/($(STEPS))' $(if $(GUEST),-guest '$(GUEST_FOLDER)')
+test-pod: build bin/rotunda-fc44fb05 guest $(KUBERNETES)/bin/kubelet ## Run and upgrade the chart's pod under a kubelet in an emulated guest
+	$(in_lab) -test.run '^TestPod$$' -guest '$(GUEST_FOLDER)'
 
 # An earlier release is built once, from its commit.
 $(RELEASES): bin/%: $(CACHE)/%

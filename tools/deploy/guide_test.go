@@ -35,13 +35,10 @@ var guideHosts = map[string]string{
 // letsEncrypt is the host name of the default ACME CA.
 const letsEncrypt = "acme-v02.api.letsencrypt.org"
 
-// serveACME runs Pebble, the Let's Encrypt test server, on this process's address and under the real server's host
-// name. It writes the root certificates of the server and of its CA to roots.crt in folder.
-func serveACME(t *testing.T, folder string) {
+// serveNames runs a name server for guideHosts, and returns its address.
+func serveNames(t *testing.T, address string) string {
 	t.Helper()
-	t.Setenv("PEBBLE_VA_NOSLEEP", "1")
-	t.Setenv("PEBBLE_WFE_NONCEREJECT", "0")
-	names, err := net.ListenPacket("udp", "127.0.0.1:0")
+	names, err := net.ListenPacket("udp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,10 +56,20 @@ func serveACME(t *testing.T, folder string) {
 	for _, s := range []*dns.Server{{PacketConn: names, Handler: answer}, {Listener: tcp, Handler: answer}} {
 		go func() { _ = s.ActivateAndServe() }() // ends with the process
 	}
+	return tcp.Addr().String()
+}
+
+// serveACME runs Pebble, the Let's Encrypt test server, on this process's address and under the real server's host
+// name. It writes the root certificates of the server and of its CA to roots.crt in folder.
+func serveACME(t *testing.T, folder string) {
+	t.Helper()
+	t.Setenv("PEBBLE_VA_NOSLEEP", "1")
+	t.Setenv("PEBBLE_WFE_NONCEREJECT", "0")
+	names := serveNames(t, "127.0.0.1:0")
 	quiet := log.New(io.Discard, "", 0)
 	store := db.NewMemoryStore()
 	signer := ca.New(quiet, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {Description: "default", ValidityPeriod: 90 * 24 * 3600}})
-	front := wfe.New(quiet, store, va.New(quiet, 80, 443, true, tcp.Addr().String(), store), signer, []string{"example.org"}, true, false, 1, 1)
+	front := wfe.New(quiet, store, va.New(quiet, 80, 443, true, names, store), signer, []string{"example.org"}, true, false, 1, 1)
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)

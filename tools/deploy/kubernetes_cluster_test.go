@@ -1,4 +1,4 @@
-//go:build kubernetes
+//go:build kubernetes || containers
 
 package main
 
@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// controlPlane is etcd, kube-apiserver and kube-controller-manager on the loopback interface. The controllers create
-// pods and claims, but there are no machines to run them.
+// controlPlane is etcd, kube-apiserver and kube-controller-manager in the test's own network namespace. The controllers create
+// pods and claims, but only TestPod adds a machine that runs them.
 type controlPlane struct {
 	t   *testing.T
 	dir string
@@ -45,7 +45,7 @@ func startControlPlane(t *testing.T) *controlPlane {
 	k.write("tokens.csv", token+",admin,admin,system:masters\n")
 	k.write("kubeconfig", fmt.Sprintf(kubeconfig, token))
 	k.start("etcd --listen-client-urls=http://127.0.0.1:22379 --advertise-client-urls=http://127.0.0.1:22379 --listen-peer-urls=http://127.0.0.1:22380")
-	k.start("kube-apiserver --etcd-servers=http://127.0.0.1:22379 --bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port=26443 " +
+	k.start("kube-apiserver --etcd-servers=http://127.0.0.1:22379 --advertise-address=127.0.0.1 --secure-port=26443 --kubelet-preferred-address-types=InternalIP " +
 		"--endpoint-reconciler-type=none --cert-dir=. --token-auth-file=tokens.csv --authorization-mode=RBAC --service-cluster-ip-range=10.96.0.0/16 " +
 		"--service-account-issuer=test --service-account-key-file=accounts.key --service-account-signing-key-file=accounts.key")
 	k.await("ok", "kubectl get --raw /readyz")
