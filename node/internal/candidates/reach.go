@@ -18,6 +18,9 @@ import (
 // failuresMin is how many sessions must fail to connect before the node suspects its media port.
 const failuresMin = 3
 
+// setAdvertise begins a remedy. `rotunda config set` refuses this key, and a container usually has no file.
+const setAdvertise = "set this node's media.advertise (ROTUNDA_MEDIA_ADVERTISE)"
+
 // Reach finds out whether clients can reach a node's media port. It is safe for concurrent use.
 type Reach struct {
 	network network.Network
@@ -95,10 +98,10 @@ func (r *Reach) Fault(offered []netip.AddrPort) *dependency.Fault {
 	switch {
 	case len(named) > 0 && !r.relayed && (private || privateIPv4 && named[0].Is4()):
 		f.Err = fmt.Errorf("clients are offered the private media addresses %v, although %s has the public address %s", offered, r.name, named[0])
-		f.Remedy = fmt.Sprintf("set media.advertise to %s, or to this machine's public address if that one is a proxy's", named[0])
+		f.Remedy = fmt.Sprintf("%s to %s, or to this machine's public address if that one is a proxy's", setAdvertise, named[0])
 	case failing && private:
 		f.Err = fmt.Errorf("clients keep failing to connect to the private media addresses %v", offered)
-		f.Remedy = "set media.advertise to this machine's public address"
+		f.Remedy = setAdvertise + " to this machine's public address"
 	case failing:
 		f.Cause, f.Err = dependency.Unreachable, fmt.Errorf("clients keep failing to connect to the media port at %v", offered)
 		f.Remedy = "check media.advertise, and that the firewall, any NAT and any container pass this port's UDP and TCP to the node"

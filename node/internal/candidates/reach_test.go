@@ -22,7 +22,7 @@ func TestReach(t *testing.T) {
 		{name: "private network", named: private, offered: private},
 		{name: "VPN", named: "100.64.0.2", offered: "100.64.0.2"},
 		{name: "private network with a broken client", named: private, offered: private, failed: thrice(colleague)},
-		{name: "NAT", named: public, offered: private, want: "set media.advertise to " + public},
+		{name: "NAT", named: public, offered: private, want: setAdvertise + " to " + public},
 		{name: "NAT for IPv4 only", named: public, offered: private + " 2001:db8::2", want: "private media addresses"},
 		{name: "NAT with a relay", named: public, offered: private, relay: true},
 		{name: "split DNS", named: private, offered: private, failed: thrice(stranger), connected: colleague, want: "this machine's public address"},

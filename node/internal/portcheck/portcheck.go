@@ -133,7 +133,7 @@ func (c checker) media(ctx context.Context) (string, error) {
 		if err := c.request(to, access); err != nil {
 			return "", &dependency.Fault{
 				Cause: dependency.Unreachable, Key: "media.advertise", Err: fmt.Errorf("UDP %s: %w", to, err),
-				Remedy: "check media.advertise, and that the firewall and any NAT pass this port to the node",
+				Remedy: "check media.advertise, and that the firewall, any NAT and any container pass this port's UDP to the node",
 			}
 		}
 	}
