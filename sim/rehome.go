@@ -18,8 +18,8 @@ const (
 	clientSilence  = 300 * time.Millisecond
 	clientAsk      = 300 * time.Millisecond
 	joinTrips      = 6.5
-	// joinEach is the time between two joins at a node with two cores.
-	joinEach = joinCost / 2
+	// joinEach is the time between two joins at a node with two cores. docs/internals/performance.md has the rate of one core.
+	joinEach = time.Second / (2 * 193)
 	// lastMile is a client's own way to its region, in one direction: 5 to 30 ms.
 	lastMileMin, lastMileMax = 5 * time.Millisecond, 30 * time.Millisecond
 )

@@ -127,8 +127,8 @@ func (r *Report) page() string {
 	p("- Frame age is measured from the mixer to the listener's node. It excludes the speaker's path to the home, the mixer's buffer, and the listener's")
 	p("  last mile and jitter buffer.")
 	p("- Clients detect a region failure after %d ms of silence. They query the %d nodes that they know in other regions, connect to the first that", clientSilence.Milliseconds(), edgesElsewhere)
-	p("  answers within %d ms, and need %.1f round trips to get the first packet. A node admits %d clients per second. This is the recommended",
-		clientAsk.Milliseconds(), joinTrips, time.Second/joinEach)
+	p("  answers within %d ms, and need %.1f round trips to get the first packet. Each of a node's two cores admits %d clients per second. This is the recommended",
+		clientAsk.Milliseconds(), joinTrips, time.Second/joinEach/2)
 	p("  client behavior. A browser that waits for ICE to detect the failure takes several seconds longer.")
 	return b.String()
 }
