@@ -116,6 +116,8 @@ func (d *delivery) send(now, due time.Time, from *desired.Pull, f *rotunda.Frame
 		d.metrics.ProgramGap.Observe(gap.Seconds())
 		d.gaps[0] += gap
 		d.sampled.gaps += gap
+	} else if filled := d.program.Filled(); filled > 0 {
+		d.gaps[0], d.sampled.gaps = max(0, d.gaps[0]-filled), max(0, d.sampled.gaps-filled)
 	}
 	for _, o := range d.outputs {
 		o.Program(now, &d.packet)

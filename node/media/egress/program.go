@@ -75,6 +75,9 @@ func (p *Program) Switch() { p.out.detach() }
 // rotunda_program_gap_seconds observes.
 func (p *Program) Gap() time.Duration { return p.out.gap }
 
+// Filled returns how much of an earlier Gap the last packet has closed, because it was only overtaken and is still in time.
+func (p *Program) Filled() time.Duration { return p.out.filled }
+
 // Epoch is the newest epoch heard, 0 before the first frame.
 func (p *Program) Epoch() rotunda.Epoch { return p.epoch }
 

@@ -179,6 +179,23 @@ func BenchmarkProgram(b *testing.B) {
 	}
 }
 
+// Frames that were overtaken close their gap, unless they are too late for a jitter buffer.
+func TestOvertakenFramesCloseTheirGap(t *testing.T) {
+	for late, want := range map[time.Duration]time.Duration{0: 0, stallMin - 1: 0, stallMin: 2 * rotunda.FrameDuration} {
+		p, now := NewProgram(0, 0), time.Unix(0, 0)
+		var open time.Duration
+		for _, seq := range []rotunda.Seq{1, 4, 3, 2, 2} {
+			p.Frame(now, 1, &rotunda.Frame{Seq: seq, Timestamp: uint32(seq) * rotunda.FrameTicks, Payload: []byte{0xf8, 1, 2}})
+			if open += p.Gap() - p.Filled(); seq == 4 {
+				now = now.Add(late)
+			}
+		}
+		if open != want {
+			t.Errorf("frames that are %v late leave a gap of %v, want %v", late, open, want)
+		}
+	}
+}
+
 // Regular bursts, as from an encoder with long packets, cause only one gap. Long or isolated stalls cause one each.
 func TestRegularBurstsAreNotGaps(t *testing.T) {
 	for _, c := range []struct {

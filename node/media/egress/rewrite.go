@@ -63,9 +63,13 @@ type rewriter struct {
 	sent   bool        // anything was ever sent
 	paused bool        // nobody took the source since the newest frame
 	gap    time.Duration
+	filled time.Duration // the part of an earlier gap that the last frame has supplied
 
 	previous uint32    // the timestamp of the frame with the number newest
 	stalled  time.Time // when the last stall ended
+
+	skipped    time.Time     // when a frame last arrived ahead of others
+	skippedFor time.Duration // the length of each of those
 }
 
 // detach ends the source: the next frame begins another one.
@@ -76,7 +80,7 @@ func (r *rewriter) pause() { r.paused = true }
 
 // packet numbers the next frame of the source. Payload and Sources are the frame's.
 func (r *rewriter) packet(now time.Time, f *rotunda.Frame) (Packet, Drop) {
-	r.gap = 0
+	r.gap, r.filled = 0, 0
 	p := Packet{Sources: f.Sources, Level: f.Level, Origin: f.Origin, Payload: f.Payload}
 	ahead := int64(f.Seq - r.newest)
 	switch {
@@ -91,7 +95,7 @@ func (r *rewriter) packet(now time.Time, f *rotunda.Frame) (Packet, Drop) {
 	case ahead > 0:
 		p.Marker = r.forward(now, f, ahead)
 	default:
-		return r.behind(p, f, -ahead)
+		return r.behind(now, p, f, -ahead)
 	}
 	p.Sequence, p.Timestamp, r.previous = r.seq, r.ts, f.Timestamp
 	return p, None
@@ -116,7 +120,7 @@ func (r *rewriter) forward(now time.Time, f *rotunda.Frame, ahead int64) (afterS
 	ts := f.Timestamp + r.shift
 	audio := rotunda.DurationOf(int32(ts - r.ts)) // from the newest frame to this one
 	if missing := audio - rotunda.FrameDuration; ahead > 1 && missing > 0 {
-		r.gap = missing
+		r.gap, r.skipped, r.skippedFor = missing, now, missing/time.Duration(ahead-1)
 	}
 	if stall := now.Sub(r.at) - audio; stall >= stallMin {
 		if stall > burstMax || now.Sub(r.stalled) > burstsWithin {
@@ -132,7 +136,7 @@ func (r *rewriter) forward(now time.Time, f *rotunda.Frame, ahead int64) (afterS
 }
 
 // behind takes a frame that others overtook.
-func (r *rewriter) behind(p Packet, f *rotunda.Frame, back int64) (Packet, Drop) {
+func (r *rewriter) behind(now time.Time, p Packet, f *rotunda.Frame, back int64) (Packet, Drop) {
 	if back >= misorderMax || f.Seq < r.floor {
 		return Packet{}, Late
 	}
@@ -142,6 +146,9 @@ func (r *rewriter) behind(p Packet, f *rotunda.Frame, back int64) (Packet, Drop)
 	}
 	if r.seen |= bit; f.IsKeepalive(f.Timestamp) && r.seen&(bit<<1) == 0 { // it may have overtaken the frame with its timestamp
 		return Packet{}, Keepalive
+	}
+	if now.Sub(r.skipped) < stallMin { // a jitter buffer restores the order
+		r.filled = r.skippedFor
 	}
 	back -= int64(bits.OnesCount64(r.unsent & (bit - 1)))
 	p.Sequence, p.Timestamp = r.seq-uint16(back), f.Timestamp+r.shift
