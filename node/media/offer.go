@@ -165,7 +165,7 @@ func (f *offerFacts) read(d *sdp.SessionDescription, m *sdp.MediaDescription) er
 	}
 	s := section{media: m.MediaName.Media, protocol: strings.Join(m.MediaName.Protos, "/"), mid: mid}
 	if s.media != "audio" { // video or a data channel
-		if mids := bundleOf(d); s.media == "video" && len(mids) > 1 && mids[0] == mid && m.MediaName.Port.Value != 0 && len(f.sections) == 0 {
+		if len(f.sections) == 0 && carries(d, m) {
 			s.carrier, s.format = true, m.MediaName.Formats[0]
 			s.attributes = slices.DeleteFunc(slices.Clone(m.Attributes), func(a sdp.Attribute) bool {
 				return a.Key != "rtpmap" && a.Key != "fmtp" || !strings.HasPrefix(a.Value, s.format+" ") || strings.ContainsAny(a.Value, "\r\n")
@@ -283,6 +283,19 @@ func (f *offerFacts) bundled(d *sdp.SessionDescription) error {
 		}
 	}
 	return nil
+}
+
+// carries reports whether m is a video section whose transport the other sections cannot do without. They say so with bundle-only, except in
+// GStreamer's max-compat policy, which marks m with rtcp-mux-only. Other clients move the bundle to the audio section if m is rejected.
+func carries(d *sdp.SessionDescription, m *sdp.MediaDescription) bool {
+	mid, _ := m.Attribute("mid")
+	_, needed := m.Attribute("rtcp-mux-only")
+	for _, other := range d.MediaDescriptions {
+		_, only := other.Attribute("bundle-only")
+		needed = needed || only
+	}
+	mids := bundleOf(d)
+	return needed && m.MediaName.Media == "video" && m.MediaName.Port.Value != 0 && len(mids) > 1 && mids[0] == mid
 }
 
 // bundleOf returns the mids of the sections that share a transport.

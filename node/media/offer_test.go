@@ -136,6 +136,8 @@ func TestAnswerToAnEncoderWithVideo(t *testing.T) {
 		want             []string
 	}{
 		{"a v", audio("a=mid:a") + video, []string{"a=group:BUNDLE a\r\n", "m=video 0 "}},
+		{"v a", video + audio("a=mid:a"), []string{"a=group:BUNDLE a\r\n", "m=video 0 "}},
+		{"v a", video + "a=rtcp-mux-only\r\n" + audio("a=mid:a"), []string{"a=group:BUNDLE v a\r\n", "m=video 9 "}},
 		{"v a", video + audio("a=mid:a", "a=bundle-only"), []string{
 			"a=group:BUNDLE v a\r\n", "m=video 9 UDP/TLS/RTP/SAVPF 101\r\n", "a=rtpmap:101 H264/90000\r\na=fmtp:101 packetization-mode=1\r\na=candidate:1 ",
 		}},
