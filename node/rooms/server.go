@@ -215,7 +215,8 @@ func (r *server) advance(s *room.State) {
 // reconcile computes the desired state from the log and the sessions, and applies it. The caller holds r.mu.
 func (r *server) reconcile() {
 	r.suspendDropped()
-	r.unmixed = r.side().Unmixed(desiredRoom(r.state))
+	side := r.side()
+	r.unmixed, r.unrecorded.noLog = side.Unmixed(desiredRoom(r.state)), !side.Log
 	view := r.view()
 	r.dropBackstageStreams(view)
 	r.silence(view)

@@ -21,23 +21,25 @@ const (
 )
 
 // unrecordedSpeech tracks the speakers whom this node plays unmixed in a recorded room. Only the home and the standby record, so
-// only this node knows that the replay lacks what its listeners heard. It is guarded by server.mu.
+// only this node knows that the replay lacks what its listeners heard. While it has no log, it also tracks those without consent,
+// who may have given it at another node. It is guarded by server.mu.
 type unrecordedSpeech struct {
 	since   map[rotunda.UserID]time.Time // on the room's timeline
 	waiting int                          // reports
+	noLog   bool                         // the log was unavailable at the last update
 	lingers bool                         // listeners hear the speakers' own streams until the program arrives
 }
 
 // trackUnmixed starts and ends the periods of unrecorded speech. The caller holds r.mu.
 func (r *server) trackUnmixed(view desired.Room) {
 	u := &r.unrecorded
-	if !view.Unmixed && len(u.since) == 0 {
+	if !view.Unmixed && !u.noLog && len(u.since) == 0 {
 		return
 	}
 	now, audible := r.timeline.at(time.Now()), map[rotunda.UserID]time.Time{}
 	for _, s := range view.Speakers {
 		_, open := u.since[s.User]
-		if (view.Unmixed || open && u.lingers) && view.Live && r.state.Recording.On && s.Node == r.cfg.Node && !s.Muted {
+		if (view.Unmixed || open && u.lingers || u.noLog && !r.state.HasConsented(s.User)) && view.Live && r.state.Recording.On && s.Node == r.cfg.Node && !s.Muted {
 			audible[s.User] = now.Add(-ingest.LiveMax) // frames that a stall has delayed are played too
 		}
 	}
@@ -54,8 +56,12 @@ func (r *server) trackUnmixed(view desired.Room) {
 // reportUnmixed writes a period to the log, as soon as that is available. The caller holds r.mu.
 func (r *server) reportUnmixed(report room.ReportUnmixed) {
 	r.unrecorded.waiting++
+	consented := r.state.HasConsented(report.User)
 	r.cfg.Tasks.Start(func(ctx context.Context) {
 		defer r.Retain()()
+		for !consented && !r.cfg.Control.Available() && wait.Sleep(ctx, unmixedRetry) { // an offline decision would discard the report
+			continue
+		}
 		for {
 			_, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, report)
 			if retry := errors.Is(err, control.ErrUnavailable) || errors.Is(err, control.ErrUnknownOutcome); !retry || !wait.Sleep(ctx, unmixedRetry) {

@@ -1,12 +1,15 @@
 package features_test
 
 import (
+	"encoding/json"
 	"net/http"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"rotunda/client/api"
+	"rotunda/node/feature/recording/store"
 	"rotunda/node/meshtest"
 )
 
@@ -50,5 +53,40 @@ func TestSpeechAtACutOffEdgeIsAGap(t *testing.T) {
 		m.Await("the edge reports what it has played", func() bool { return m.LogContains(`"unmixed"`) })
 		ada.EndRoom(room)
 		meshtest.WantText(t, "the index", ada.Expect(http.StatusOK, "GET", api.RoomPath(room, "/recording"), ""), true, `"complete":false`, `"gaps"`)
+	})
+}
+
+// A speaker is muted and consents on one side of a partition, and is still heard on the other, whose node does not record them.
+func TestSpeechAtANodeThatMissedTheConsentIsAGap(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m, us, eu, _ := meshtest.ThreeContinents(t)
+		ada, bob := us.Guest("ada"), us.Guest("bob")
+		room := ada.CreateRoomWithStandby(eu)
+		ada.Expect(http.StatusOK, "POST", api.RoomPath(room, "/recording"), "")
+		ada.Speak(room, 440)
+		bob.JoinStage(room, ada)
+		bob.At(eu).Speak(room, 880)
+		voice, heard := ada.AwaitSpeaker(room, bob).SSRC, us.Guest("cyd").At(eu).Meter(room)
+		time.Sleep(3 * time.Second)
+
+		heal := m.Partition(eu)
+		time.Sleep(5 * time.Second)
+		ada.Expect(http.StatusOK, "POST", api.RoomPath(room, "/participants/"+bob.ID()+"/mute"), "{}")
+		bob.Expect(http.StatusOK, "PUT", api.RoomPath(room, "/recording/agreement"), "")
+		before := heard.Packets(voice)
+		m.Await("the cut-off node plays the speaker", func() bool { return heard.Packets(voice) > before+100 })
+		spoken := time.Now()
+		m.Await("it still does", func() bool { return heard.Packets(voice) > before+300 })
+		heal()
+		m.Await("the node reports what it has played", func() bool { return m.LogContains(`"unmixed"`) })
+		ada.EndRoom(room)
+		var index struct{ Gaps []store.Gap }
+		if err := json.Unmarshal([]byte(ada.Expect(http.StatusOK, "GET", api.RoomPath(room, "/recording"), "")), &index); err != nil {
+			t.Fatal(err)
+		}
+		if !slices.ContainsFunc(index.Gaps, func(g store.Gap) bool { return g.From.Before(spoken) && g.Until.After(spoken) }) {
+			t.Errorf("the gaps are %v, want one at %v", index.Gaps, spoken)
+		}
 	})
 }
