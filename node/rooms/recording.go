@@ -24,6 +24,8 @@ type Recorder interface {
 	Record(timeline func(time.Time) time.Time, s *room.State) FrameSink
 	// Observe follows each call of Record, once new frames no longer go to the previous FrameSink.
 	Observe(s *room.State)
+	// Ahead reports that the room's timeline leads the times in its log from at on, because a clock was set back.
+	Ahead(id rotunda.RoomID, at time.Time, lead time.Duration)
 	// Stop ends the recording of a room, if there is one.
 	Stop(id rotunda.RoomID)
 	// Suspended follows Stop if the recording is suspended. The recorder resumes it when it can be stored again.
@@ -49,10 +51,14 @@ func (r *server) record() {
 		return
 	}
 	now := time.Now()
-	from := r.recordingStart.update(s.Recording.Since.Add(RecordAfter), r.cfg.Mesh.Correct(now), r.timeline.at(now)) // also before this node records
+	meshNow, roomNow := r.cfg.Mesh.Correct(now), r.timeline.at(now)
+	from := r.recordingStart.update(s.Recording.Since.Add(RecordAfter), meshNow, roomNow) // also before this node records
 	homes := slices.Collect(maps.Keys(r.leaving))
 	if r.home != nil {
 		homes = append(homes, r.home)
+	}
+	if lead := roomNow.Sub(meshNow); r.recordingLead.update(lead, len(homes) > 0 && (s.Recording.On || s.Recording.Suspended)) {
+		recorder.Ahead(r.id, roomNow, lead)
 	}
 	if len(homes) == 0 || !s.Recording.On || s.Phase != room.Live {
 		for _, h := range homes {

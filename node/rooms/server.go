@@ -57,6 +57,7 @@ type server struct {
 	reportingEpoch bool                     // reportEpoch is running
 	unrecorded     unrecordedSpeech
 	recordingStart recordingStart
+	recordingLead  recordingLead
 	unmixed        bool                         // listeners receive the speakers' own streams
 	askedToMove    []rotunda.UserID             // users on stage who were asked to move during this isolation
 	hadMic         map[rotunda.UserID]time.Time // when each recent speaker lost their microphone session; zero while they have one

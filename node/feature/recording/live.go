@@ -25,7 +25,6 @@ type liveRecorder struct {
 func (l liveRecorder) Record(timeline func(time.Time) time.Time, s *room.State) rooms.FrameSink {
 	recorder, stage, now := l.store.Recorder(s.ID), recordingStage(l.now(), s), timeline(time.Now())
 	recorder.SetStage(stage)
-	recorder.SetTimes(now, l.now())
 	recorder.SetAudible(timeline, now.Add(min(rooms.RecordAfter, max(0, s.Recording.Since.Add(rooms.RecordAfter).Sub(l.now())))), s)
 	since := recorder.ConsentTimes(now, stage.Consenting)
 	return func(now time.Time, from *desired.Pull, f *rotunda.Frame, storable bool) {
@@ -46,6 +45,11 @@ func (l liveRecorder) Record(timeline func(time.Time) time.Time, s *room.State) 
 
 // Observe implements rooms.Recorder.
 func (l liveRecorder) Observe(s *room.State) { l.store.Observe(s.ID, s.Recording.Withdrawn) }
+
+// Ahead implements rooms.Recorder.
+func (l liveRecorder) Ahead(id rotunda.RoomID, at time.Time, lead time.Duration) {
+	l.store.Ahead(id, at, lead)
+}
 
 // Stop implements rooms.Recorder.
 func (l liveRecorder) Stop(id rotunda.RoomID) { l.store.Stop(id) }

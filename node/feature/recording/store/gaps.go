@@ -306,13 +306,21 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 }
 
 // withLeads adds the other places on the room's timeline that a recovery may have, because the log's clock was set back.
+// A suspension is moved instead. If it may have begun before the step, only its end moves.
 func withLeads(logged []room.Recovery, losses []loss) []room.Recovery {
 	all := slices.Clone(logged)
 	for _, l := range losses {
-		for _, r := range logged {
-			r.At = r.At.Add(time.Duration(l.Lead) * time.Microsecond)
-			if l.Kind == ahead && !r.Suspended && !r.Unmixed && r.At.Add(recoveryLead).UnixMicro() >= l.From {
+		lead := time.Duration(l.Lead) * time.Microsecond
+		for i, r := range logged {
+			switch r.At = r.At.Add(lead); {
+			case l.Kind != ahead || r.Unmixed || r.At.Add(recoveryLead).UnixMicro() < l.From:
+			case !r.Suspended:
 				all = append(all, r)
+			case r.At.After(all[i].At):
+				if r.Since.UnixMicro() > l.From {
+					r.Since = r.Since.Add(lead)
+				}
+				all[i] = r
 			}
 		}
 	}

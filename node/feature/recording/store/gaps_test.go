@@ -213,11 +213,32 @@ func TestRecoveryIsFoundAfterTheClockWasSetBack(t *testing.T) {
 	m, payload := newMesh(t, "a"), tone(t, 450)
 	s, failed := m.stores["a"], time.UnixMicro(frames(500, 500).From)
 	s.talk(0, 100, payload)
-	s.Recorder(testRoom).SetTimes(failed, failed.Add(-time.Hour))
+	s.Ahead(testRoom, failed, time.Hour)
 	s.Stop(testRoom)
 	m.logged.EndedAt, m.logged.Recoveries = failed, []room.Recovery{{At: failed.Add(-time.Hour), Speakers: []rotunda.SSRC{1}, Dropped: true}}
 	m.logged.Recoveries[0].Since = time.UnixMicro(frames(0, 0).From)
 	if gaps, want := gapsAt(t, s), []Period{frames(100, 500)}; !slices.Equal(gaps, want) {
 		t.Errorf("gaps %v, want %v", gaps, want)
+	}
+}
+
+func TestSuspensionFollowsAClockThatWasSetBack(t *testing.T) {
+	at := func(frame int) time.Time { return time.UnixMicro(frames(frame, frame).From) }
+	const lead = 3000 // frames
+	for name, c := range map[string]struct {
+		noticed, since, until int // the last two are in the log's time
+		want                  Period
+	}{
+		"during it, to before its start": {2000, 1000, 2000 - lead, frames(1000, 2000)},
+		"during a long one":              {5000, 1000, 5000 - lead, frames(1000, 5000)},
+		"long before it":                 {100, 1000, 2000, frames(1000+lead, 2000+lead)},
+		"long after it":                  {9000, 1000, 2000, frames(1000, 2000)},
+	} {
+		suspension := room.Recovery{Since: at(c.since), At: at(c.until), Suspended: true}
+		step := loss{Kind: ahead, Period: frames(c.noticed, c.noticed+1), Lead: lead * frameMicros}
+		got := periodsOf(findGaps(Room{Recoveries: []room.Recovery{suspension}, EndedAt: suspension.At}, nil).gaps("", []loss{step}))
+		if !slices.Equal(got, []Period{c.want}) {
+			t.Errorf("the clock is set back %s: the gaps are %v, want %v", name, got, c.want)
+		}
 	}
 }

@@ -147,14 +147,9 @@ func (t *Recorder) watchStream(now time.Time, id labeledTrack, p *segment.Packet
 	t.lag, t.lagOf = lag, id.SSRC
 }
 
-// SetTimes compares the room's timeline with the time of the log's events, which is earlier after a clock was set back.
-func (t *Recorder) SetTimes(timeline, log time.Time) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if lead := timeline.Sub(log); lead > time.Second && (lead-t.lead).Abs() > time.Second {
-		t.lead = lead
-		t.disk.noteLoss(t.id, loss{Kind: ahead, Period: Period{timeline.UnixMicro(), timeline.UnixMicro() + frameMicros}, Lead: lead.Microseconds()})
-	}
+// Ahead notes that a room's timeline leads the times in its log from at on, because a clock was set back.
+func (s *Store) Ahead(id rotunda.RoomID, at time.Time, lead time.Duration) {
+	s.disk.noteLoss(id, loss{Kind: ahead, Period: Period{at.UnixMicro(), at.UnixMicro() + frameMicros}, Lead: lead.Microseconds()})
 }
 
 // interrupt notes that the recorders have missed the audio from the given time until now, if their speakers were sending.

@@ -62,7 +62,6 @@ type Recorder struct {
 	newest    map[rotunda.SSRC]arrival
 	lag       time.Duration // from the last packet's Origin to its arrival
 	lagOf     rotunda.SSRC  // that packet's speaker
-	lead      time.Duration // see SetTimes
 
 	mayOverflow bool               // the room may be stored in the bucket
 	overflow    []*overflowSegment // oldest first
