@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"time"
 
 	"rotunda"
 	"rotunda/cascade/gossip"
@@ -27,9 +26,6 @@ type Config struct {
 	Conn net.PacketConn
 	// Gossip configures membership. Its Network also resolves the names in the links' addresses.
 	Gossip gossip.Config
-	// Delay is the one-way delay to emulate towards a region (rotunda up --wan), applied in user space to the packets of
-	// the links and of gossip. Nil: none.
-	Delay func(to rotunda.Region) time.Duration
 	// Sum makes one note of those that came up a stream's tree to this node, at most NoteMax octets. It is called for all
 	// streams, a few times a second each while they change; the parts come from other nodes and may be anything. Nil: this
 	// node hands no notes on.

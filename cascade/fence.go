@@ -1,7 +1,6 @@
 package cascade
 
 import (
-	"slices"
 
 	"rotunda"
 	"rotunda/cascade/link"
@@ -31,9 +30,9 @@ func (m *Mesh) refused(l *link.Link, msg wire.Subscribe) bool {
 	}
 	outside := !f.Holds(m.cfg.Self.Region) || !f.Holds(l.Peer.Region)
 	for _, id := range msg.Path {
-		i := slices.IndexFunc(m.members, func(n rotunda.Member) bool { return n.ID == id })
-		known = known && i >= 0
-		outside = outside || i >= 0 && !f.Holds(m.members[i].Region)
+		n, ok := findMember(m.members, id)
+		known = known && ok
+		outside = outside || ok && !f.Holds(n.Region)
 	}
 	reason := wire.Refused
 	switch {

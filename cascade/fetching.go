@@ -3,7 +3,6 @@ package cascade
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"rotunda"
 	"rotunda/cascade/link"
@@ -20,13 +19,11 @@ const (
 // say; it returns when ctx ends at the latest. It is for what is asked seldom and may be long: it costs a handshake.
 func (m *Mesh) Fetch(ctx context.Context, node rotunda.NodeID, question []byte) ([]byte, error) {
 	m.mu.Lock()
-	members := m.members
+	n, ok := findMember(m.members, node)
 	m.mu.Unlock()
-	i := slices.IndexFunc(members, func(n rotunda.Member) bool { return n.ID == node })
-	if i < 0 || node == m.cfg.Self.ID {
+	if !ok || node == m.cfg.Self.ID {
 		return nil, fmt.Errorf("%s is not a peer of this node", node)
 	}
-	n := members[i]
 	return m.endpoint.Fetch(ctx, n.Addresses.Cascade, peerauth.Identity{Region: n.Region, ID: n.ID}, question)
 }
 

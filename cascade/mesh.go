@@ -36,7 +36,6 @@ import (
 	"rotunda/cascade/plan"
 	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
-	"rotunda/internal/network"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
 )
@@ -48,7 +47,6 @@ type Mesh struct {
 	metrics  *metrics.Set
 	gossip   *gossip.Gossip
 	endpoint *link.Endpoint
-	delayed  []*delayedConn
 	wake     chan struct{} // capacity 1; a token when there is something to plan or to dial. Never closed
 	regions  atomic.Pointer[map[netip.AddrPort]rotunda.Region]
 	onFetch  atomic.Pointer[func(context.Context, peerauth.Peer, []byte) []byte]
@@ -112,16 +110,12 @@ func New(cfg Config) (*Mesh, error) {
 }
 
 func (m *Mesh) open() (err error) {
-	self, conn, gossipConfig := m.cfg.Self, m.cfg.Conn, m.cfg.Gossip
+	self, conn := m.cfg.Self, m.cfg.Conn
 	if self.Addresses.Cascade == "" {
 		self.Addresses.Cascade = conn.LocalAddr().String()
 		if a, err := netip.ParseAddrPort(self.Addresses.Cascade); err != nil || a.Addr().IsUnspecified() {
 			return fmt.Errorf("other nodes cannot connect to %s: set an advertised address", self.Addresses.Cascade)
 		}
-	}
-	if m.cfg.Delay != nil {
-		conn = m.delay(conn)
-		gossipConfig.Network = delayedNetwork{network.OrSystem(gossipConfig.Network), m}
 	}
 	m.endpoint, err = link.New(link.Config{
 		Conn: conn, Self: peerauth.Identity{Region: self.Region, ID: self.ID}, Certificate: m.cfg.Certificate, Roots: m.cfg.Roots,
@@ -131,7 +125,7 @@ func (m *Mesh) open() (err error) {
 	if err != nil {
 		return err
 	}
-	m.gossip, err = gossip.New(gossipConfig, gossip.Node{
+	m.gossip, err = gossip.New(m.cfg.Gossip, gossip.Node{
 		Self: self, Certificate: m.cfg.Certificate, Roots: m.cfg.Roots, Revoked: m.Revoked, Metrics: m.metrics, Logger: m.log,
 	})
 	return err
@@ -140,12 +134,6 @@ func (m *Mesh) open() (err error) {
 // Run carries the mesh until ctx ends, then says goodbye; it returns after all its goroutines have ended and the sockets
 // are closed. It must be called once.
 func (m *Mesh) Run(ctx context.Context) error {
-	dctx, stopDelay := context.WithCancel(context.WithoutCancel(ctx)) // the last packets are delayed too
-	defer stopDelay()
-	var delays sync.WaitGroup
-	for _, d := range m.delayed {
-		delays.Go(func() { d.run(dctx) })
-	}
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return m.gossip.Run(gctx) })
 	g.Go(func() error {
@@ -159,11 +147,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 	for range answerers {
 		g.Go(func() error { return m.answerQuestions(gctx) })
 	}
-	err := g.Wait()
-	err = errors.Join(err, m.endpoint.Close())
-	stopDelay()
-	delays.Wait()
-	return err
+	return errors.Join(g.Wait(), m.endpoint.Close())
 }
 
 // Members is what this node knows of the mesh now, itself included, sorted by id. Members that died or left are listed for
@@ -175,6 +159,9 @@ func (m *Mesh) SetLoad(l rotunda.Load) { m.gossip.SetLoad(l) }
 
 // SetHealth sets this node's health. A change reaches the other nodes within seconds.
 func (m *Mesh) SetHealth(h rotunda.Health) { m.gossip.SetHealth(h) }
+
+// SetInfo sets the description of this node's control log and services, which gossip carries to the other nodes.
+func (m *Mesh) SetInfo(info rotunda.NodeInfo) { m.gossip.SetInfo(info) }
 
 // SetControl announces whether this node stores the control log.
 func (m *Mesh) SetControl(control bool) { m.gossip.SetControl(control) }
@@ -207,11 +194,10 @@ func (m *Mesh) Serving() int {
 	return m.core.Stats().Out
 }
 
-// known reports whether a member is reached at a.
-func (m *Mesh) known(a netip.AddrPort) bool {
-	_, ok := (*m.regions.Load())[a]
-	return ok
-}
+// RegionAt returns the region of the member that has the cascade or gossip address a, or "" if there is none.
+func (m *Mesh) RegionAt(a netip.AddrPort) rotunda.Region { return (*m.regions.Load())[a] }
+
+func (m *Mesh) known(a netip.AddrPort) bool { return m.RegionAt(a) != "" }
 
 // look takes a new snapshot of the members, and returns their number. Only the scheduler calls it once the mesh runs.
 func (m *Mesh) look() int {

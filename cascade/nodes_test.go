@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math"
 	"net"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -20,6 +21,7 @@ import (
 	"rotunda/cascade/gossip"
 	"rotunda/cascade/peerauth/certtest"
 	"rotunda/cascade/plan"
+	"rotunda/internal/network/wan"
 	"rotunda/metrics"
 )
 
@@ -158,12 +160,8 @@ func TestEmulatedDelay(t *testing.T) {
 			region := rotunda.Region(id[:2])
 			cfg := w.config("here", id)
 			cfg.Self.Region, cfg.Certificate = region, w.ca.Node(region, id)
-			cfg.Delay = func(to rotunda.Region) time.Duration {
-				if to == region {
-					return 0
-				}
-				return 60 * time.Millisecond
-			}
+			emulated := wan.Network{Network: cfg.Gossip.Network, Delay: func(netip.AddrPort) time.Duration { return 60 * time.Millisecond }}
+			cfg.Conn, cfg.Gossip.Network = emulated.Wrap(cfg.Conn), emulated
 			w.start(cfg)
 		}
 		defer w.close()

@@ -2,12 +2,16 @@ package node
 
 import (
 	"fmt"
+	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/cascade/gossip"
 	"rotunda/control/room"
+	"rotunda/internal/network"
+	"rotunda/internal/network/wan"
 	"rotunda/node/edge"
 	"rotunda/node/internal/floods"
 	"rotunda/node/membership"
@@ -27,26 +31,34 @@ func (n *Node) openMesh() error {
 	if err != nil {
 		return fmt.Errorf("cascade.listen: %w", err)
 	}
-	var delay func(rotunda.Region) time.Duration
-	if len(n.cfg.WAN) > 0 {
-		delay = func(to rotunda.Region) time.Duration { return n.cfg.WAN[to] }
+	var mesh atomic.Pointer[cascade.Mesh] // the links' socket can answer before cascade.New returns
+	var gossipNetwork network.Network = n.names
+	if delays := n.cfg.WAN; len(delays) > 0 {
+		emulated := wan.Network{Network: n.names, Delay: func(to netip.AddrPort) time.Duration {
+			if m := mesh.Load(); m != nil {
+				return delays[m.RegionAt(to)]
+			}
+			return 0
+		}}
+		links, gossipNetwork = emulated.Wrap(links), emulated
 	}
 	id := n.certs.Identity()
 	n.unique = membership.NewUniqueness(n.cfg, n.env.Network, n.logger)
 	n.mesh, err = cascade.New(cascade.Config{
 		Self: n.self(), Certificate: id.Certificate, Roots: id.Roots, Conn: links,
 		Gossip: gossip.Config{
-			Network: n.names, Listen: n.cfg.Gossip.Listen, Advertise: n.cfg.Gossip.Advertise, Keys: gossipKeys,
+			Network: gossipNetwork, Listen: n.cfg.Gossip.Listen, Advertise: n.cfg.Gossip.Advertise, Keys: gossipKeys,
 			Label: n.cfg.Gossip.Label, Seeds: n.cfg.Gossip.Seeds, MoreSeeds: func() []string { return n.settings.Load().cfg.Gossip.Seeds },
 			Hold: n.unique.Cleared(),
 		},
-		Delay: delay, Sum: audience.MergeAggregates, Urgent: presence.AddsBlast, Join: rooms.JoinAnswers, Answer: n.answerAsRelay, Fence: n.residencyOf,
+		Sum: audience.MergeAggregates, Urgent: presence.AddsBlast, Join: rooms.JoinAnswers, Answer: n.answerAsRelay, Fence: n.residencyOf,
 		Core: n.coreOfEdge, Serves: n.edgeServes, EdgeFloods: floods.ToEdges(),
 		Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
 	})
 	if err != nil {
 		return err // cascade.New has closed links
 	}
+	mesh.Store(n.mesh)
 	if n.isEdge {
 		n.uplink = edge.NewUplink(n.self(), n.mesh, n.logger)
 	}
