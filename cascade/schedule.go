@@ -99,8 +99,7 @@ func (m *Mesh) broke(w *want, a relay.Action, now time.Time) {
 
 // schedule makes the plans that are due and dials the peers that are wanted; it owns what happens from time to time.
 func (m *Mesh) schedule(ctx context.Context, g *errgroup.Group) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
+	tick := time.After(wait.UntilTick(time.Second))
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	m.look()
@@ -114,7 +113,8 @@ func (m *Mesh) schedule(ctx context.Context, g *errgroup.Group) error {
 			changed, rested = nil, time.After(time.Duration(m.look())*lookPausePerMember)
 		case <-rested:
 			changed, rested = m.gossip.Changed(), nil
-		case <-tick.C:
+		case <-tick:
+			tick = time.After(wait.UntilTick(time.Second))
 			m.tidy(time.Now())
 			m.rankStale.Store(true)
 			if seconds++; seconds%int(replanEvery/time.Second) == 0 {

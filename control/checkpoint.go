@@ -211,14 +211,12 @@ func checkpointSum(body []byte) string {
 
 // run saves changes periodically, and once more when ctx ends.
 func (w *checkpoints) run(ctx context.Context) error {
-	tick := time.NewTicker(checkpointEvery)
-	defer tick.Stop()
 	for failing := false; ; {
 		var ended error
 		select {
 		case <-ctx.Done():
 			ended = ctx.Err()
-		case <-tick.C:
+		case <-time.After(wait.UntilTick(checkpointEvery)):
 		}
 		err := w.save()
 		if err != nil && !failing { // log a persistent failure only once

@@ -132,8 +132,7 @@ func (fs *followers) drop(f *follower) {
 
 // supervise starts scheduled reads and audits, and evicts idle followers.
 func (fs *followers) supervise(ctx context.Context, g *errgroup.Group) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
+	tick := time.After(wait.UntilTick(time.Second))
 	for {
 		select {
 		case <-ctx.Done():
@@ -143,7 +142,8 @@ func (fs *followers) supervise(ctx context.Context, g *errgroup.Group) error {
 				fs.drop(f)
 			}
 			return ctx.Err()
-		case <-tick.C:
+		case <-tick:
+			tick = time.After(wait.UntilTick(time.Second))
 			fs.evictIdle(time.Now())
 			fs.scheduleStaleReads(time.Now())
 			if fs.c.onEdge() { // it cannot repair the log

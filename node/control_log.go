@@ -239,7 +239,7 @@ func (n *Node) logRisk() string {
 
 // watchLogRisk updates logRisk until ctx ends. It has its own goroutine, because etcd's member list can wait for the disk.
 func (n *Node) watchLogRisk(ctx context.Context) error {
-	for pause := riskGrace; len(n.cfg.Log.Control) > 0 && wait.Sleep(ctx, pause); pause = time.Second {
+	for pause := riskGrace; len(n.cfg.Log.Control) > 0 && wait.Sleep(ctx, pause); pause = wait.UntilTick(time.Second) {
 		voters := n.logVoters()
 		risk := health.LogRisk(voters, n.members.List())
 		n.metrics.LogAtRisk.Set(metrics.Bool(risk != ""))               // the alert is about missing nodes

@@ -85,7 +85,7 @@ func (n *Node) applyRevocations(ctx context.Context) error {
 	people := n.services.Load().people
 	var version [2]uint64
 	var revoked []rotunda.NodeID
-	for wait.Sleep(ctx, revocationsEvery) {
+	for wait.Tick(ctx, revocationsEvery) {
 		if now := people.RefusalsVersion(); now != version {
 			if nodes := people.RevokedNodes(); !slices.Equal(nodes, revoked) {
 				revoked = nodes

@@ -73,7 +73,7 @@ func (n *Node) expiryWarnings(except ...string) []string {
 // watchCertificates reloads the certificate files when they change, and reports their expiry, until ctx ends.
 func (n *Node) watchCertificates(ctx context.Context) error {
 	var logged time.Time
-	for wait.Sleep(ctx, watchEvery) {
+	for wait.Tick(ctx, watchEvery) {
 		n.reloading.Lock()
 		n.certs.Poll(n.settings.Load().cfg)
 		n.refreshExpiries()

@@ -101,7 +101,7 @@ func (n *Node) registerLogProblems() {
 // exportProblems updates rotunda_problems and the history of problems until ctx ends. It has its own goroutine,
 // because etcd's size can wait for the disk.
 func (n *Node) exportProblems(ctx context.Context) error {
-	for wait.Sleep(ctx, exportProblemsEvery) {
+	for wait.Tick(ctx, exportProblemsEvery) {
 		n.metrics.SetProblems(n.problems.Observe(time.Now()))
 	}
 	return nil

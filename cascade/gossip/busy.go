@@ -19,10 +19,11 @@ func (g *Gossip) Busy() bool {
 
 // measureStalls feeds the meter behind Busy until ctx ends.
 func (g *Gossip) measureStalls(ctx context.Context) error {
-	for ok := true; ok; ok = wait.Sleep(ctx, stallTick) {
+	for pause := time.Duration(0); wait.Sleep(ctx, pause); {
 		g.mu.Lock()
 		now := time.Now()
-		g.stalls.Tick(now, stallTick)
+		pause = wait.UntilTick(stallTick)
+		g.stalls.Tick(now, pause)
 		copy(g.lost[:], g.lost[1:])
 		g.lost[stallTicks-1] = g.stalls.Lost(now)
 		g.mu.Unlock()

@@ -89,7 +89,7 @@ var errMoved = errors.New("this node has a new address")
 func (g *Gossip) watchAddresses(ctx context.Context) error {
 	own, _ := g.cfg.Network.InterfaceAddrs() // without them, only the name is checked
 	local := slices.Contains(own, g.advertised().Addr())
-	for checked := time.Now(); wait.Sleep(ctx, time.Second); {
+	for checked := time.Now(); wait.Tick(ctx, time.Second); {
 		for _, member := range g.routes.unresolved() {
 			g.routes.refresh(ctx, member)
 		}

@@ -19,8 +19,7 @@ const tickEvery = time.Second
 
 // loop handles the messages about certificates, and announces this node.
 func (g *Gossip) loop(ctx context.Context, ml *memberlist.Memberlist) error {
-	tick := time.NewTicker(tickEvery)
-	defer tick.Stop()
+	tick := time.After(wait.UntilTick(tickEvery))
 	for {
 		select {
 		case <-ctx.Done():
@@ -30,7 +29,8 @@ func (g *Gossip) loop(ctx context.Context, ml *memberlist.Memberlist) error {
 			continue
 		case <-g.wake:
 			g.introduce(ml)
-		case <-tick.C:
+		case <-tick:
+			tick = time.After(wait.UntilTick(tickEvery))
 			g.tick()
 			g.forget(time.Now())
 			g.count()

@@ -40,10 +40,14 @@ func Run(ctx context.Context) {
 		return
 	}
 	tried := map[uintptr]bool{}
-	for scan := 1; wait.Sleep(ctx, scanEvery); scan++ {
+	var faults int64 // at the last scan
+	for scan := 1; wait.Tick(ctx, scanEvery); scan++ {
 		if scan%retryScans == 0 {
 			clear(tried)
+		} else if pageFaults()-faults < blockPages {
+			continue // a scan is a large part of an idle node's work, and memory has hardly grown
 		}
+		faults = pageFaults()
 		blocks, err := denseBlocks(tried)
 		if err != nil {
 			return

@@ -1,5 +1,5 @@
-// Package wait provides a cancellable sleep, a signal that wakes a loop, exponential backoff for retry loops, a mutex for slow operations, and a
-// barrier that shares reads among callers.
+// Package wait provides a cancellable sleep, shared ticks, a signal that wakes a loop, exponential backoff for retry loops, a mutex for slow
+// operations, and a barrier that shares reads among callers.
 package wait
 
 import (

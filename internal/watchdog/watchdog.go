@@ -94,7 +94,7 @@ func (w *Watchdog) Stalled() string {
 
 // Run checks the loops until ctx ends, and logs every change of the result.
 func (w *Watchdog) Run(ctx context.Context, logger *slog.Logger) {
-	for wait.Sleep(ctx, CheckEvery) {
+	for wait.Tick(ctx, CheckEvery) {
 		switch before, now := w.Stalled(), w.Check(); now {
 		case before:
 		case "":

@@ -10,12 +10,13 @@ import (
 	"rotunda/cascade"
 	"rotunda/cascade/plan"
 	"rotunda/control/api"
+	"rotunda/internal/wait"
 	"rotunda/node/media/audiosocket"
 )
 
 const (
 	// evacuateEvery is how often a node checks, during a partition, for listeners that it can no longer serve.
-	evacuateEvery = 250 * time.Millisecond
+	evacuateEvery = 200 * time.Millisecond
 	// evacuateOver is the longest period over which an isolated node spreads its move events, so that its clients do
 	// not all reconnect at once.
 	evacuateOver = 3 * time.Second
@@ -29,16 +30,9 @@ func (d *Drainer) Evacuate(ctx context.Context, monitor *cascade.Monitor) error 
 	s := d.services.Load()
 	var sending sync.WaitGroup
 	defer sending.Wait()
-	tick := time.NewTicker(evacuateEvery)
-	defer tick.Stop()
 	var was plan.Partition
 	evacuator := s.API.Feeds().NewEvacuator()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for wait.Tick(ctx, evacuateEvery) {
 		p := monitor.Partition()
 		switch {
 		case p.Isolated && !was.Isolated:
@@ -58,6 +52,7 @@ func (d *Drainer) Evacuate(ctx context.Context, monitor *cascade.Monitor) error 
 		}
 		was = p
 	}
+	return nil
 }
 
 // DescribeIsolation describes a partition for the operator.

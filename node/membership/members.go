@@ -25,6 +25,7 @@ import (
 	"rotunda/cascade/peerauth"
 	"rotunda/control/atomicfile"
 	"rotunda/internal/health"
+	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/internal/floods"
 )
@@ -160,8 +161,6 @@ func (m *Members) CheckRevocable(id rotunda.NodeID) error {
 // and when ready is closed.
 func (m *Members) Run(ctx context.Context, ready <-chan struct{}, publish func(health.View)) error {
 	floods.Receive(m.cfg.Floods, floods.Missing, m.merge)
-	tick := time.NewTicker(healthEvery)
-	defer tick.Stop()
 	var unsaved *health.State
 	var retry time.Time
 	for starting := ready; ctx.Err() == nil; {
@@ -171,7 +170,7 @@ func (m *Members) Run(ctx context.Context, ready <-chan struct{}, publish func(h
 			retry = time.Time{}
 		case <-starting:
 			starting = nil
-		case <-tick.C:
+		case <-time.After(wait.UntilTick(healthEvery)):
 		}
 		now := time.Now()
 		if ctx.Err() == nil {

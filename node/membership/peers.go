@@ -154,7 +154,7 @@ func (p *Peers) Run(ctx context.Context) error {
 		if log.ID == "" && !p.cfg.Self.Edge {
 			interval = logCheckStarting
 		}
-		if !wait.Sleep(ctx, interval) {
+		if !wait.Tick(ctx, interval) {
 			return nil
 		}
 	}

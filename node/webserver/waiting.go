@@ -51,7 +51,7 @@ const waitingEvery = 5 * time.Second
 
 // run keeps the gauge up to date until ctx ends.
 func (w *waiting) run(ctx context.Context) {
-	for wait.Sleep(ctx, waitingEvery) {
+	for wait.Tick(ctx, waitingEvery) {
 		w.mu.Lock()
 		w.gauge.Set(float64(w.list.Len(time.Now())))
 		w.mu.Unlock()

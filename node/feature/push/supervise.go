@@ -12,6 +12,7 @@ import (
 	"rotunda"
 	"rotunda/control/delivery"
 	"rotunda/internal/rendezvous"
+	"rotunda/internal/wait"
 	"rotunda/node/feature/push/jobs"
 )
 
@@ -41,8 +42,6 @@ type attempt struct {
 
 // supervise starts a goroutine for each task that this node should try, until ctx ends.
 func (n *Notifier) supervise(ctx context.Context, running *sync.WaitGroup) {
-	tick := time.NewTicker(scanEvery)
-	defer tick.Stop()
 	attempts, slots := map[string]*attempt{}, make(chan struct{}, runningMax)
 	for {
 		now, due := n.cfg.Now(), map[string]bool{}
@@ -77,10 +76,8 @@ func (n *Notifier) supervise(ctx context.Context, running *sync.WaitGroup) {
 		}
 		maps.DeleteFunc(attempts, func(id string, a *attempt) bool { return !due[id] && !a.running.Load() })
 		n.cfg.Metrics.Push.Jobs.Set(float64(len(slots)))
-		select {
-		case <-ctx.Done():
+		if !wait.Tick(ctx, scanEvery) {
 			return
-		case <-tick.C:
 		}
 	}
 }

@@ -241,7 +241,7 @@ func (p Addresses) Refresh(ctx context.Context, server *media.Server, reach *Rea
 				logger.Info("clients can reach this node again")
 			}
 		}
-		if !wait.Sleep(ctx, interfacesEvery) {
+		if !wait.Tick(ctx, interfacesEvery) {
 			return nil
 		}
 	}
