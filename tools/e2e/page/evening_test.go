@@ -30,6 +30,7 @@ func TestPageHostsEvening(t *testing.T) {
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	ada.open(node + "/?raw")
 	ada.press("Start a room")
+	ada.sees("Room title")
 	ada.run(`(r => r.bottom <= innerHeight)(document.querySelector("button[form=create]").getBoundingClientRect())`)
 	ada.fill("Room title", "Tides")
 	ada.fill("Your name", "Ada")

@@ -248,6 +248,7 @@ func (p *page) turnsAdaDown() {
 	slide := func(to string) {
 		p.t.Helper()
 		p.press("Ada, Host")
+		p.until("has the volume slider", `document.querySelector("dialog input[type=range]") !== null`, e2e.Patience)
 		p.run(fmt.Sprintf(`(i => { i.value = %q; i.dispatchEvent(new Event("input", {bubbles: true})); return true })(document.querySelector("dialog input[type=range]"))`, to))
 		if to == "0" {
 			p.look("loudness")
