@@ -58,7 +58,7 @@ func measuredPage(p func(string, ...any)) {
 	p("| all core nodes stall for 10 s | 11 s | 0 at the edges |")
 	p("| all core nodes restart | 7 s | |")
 	p("")
-	p("As processes on one machine, 100 edges that start together are ready after 17 s on two cores, and after 49 s on one.")
+	p("As processes on one machine, 100 edges that start together are ready after 17 s on two cores, and after 55 s on one.")
 }
 
 func membershipPage(p func(string, ...any)) {
