@@ -255,6 +255,7 @@ func (s *show) forbids(o outlet, u rotunda.UserID, at time.Time) string {
 	return ""
 }
 
+// TestPrivacyStories checks that no route serves speech that mute, consent, a ban, membership or a lock withholds from a user.
 func TestPrivacyStories(t *testing.T) {
 	t.Parallel()
 	seed.Each(t, 2, 100, func(t *testing.T, seed uint64) {

@@ -107,6 +107,7 @@ func TestUnfinishedRemovalLeavesNothingBehind(t *testing.T) {
 	})
 }
 
+// TestCommandsRunOneAtATime checks that an operator's command waits for a running one, and that an emergency command cancels it.
 func TestCommandsRunOneAtATime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
