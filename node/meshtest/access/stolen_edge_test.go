@@ -305,6 +305,7 @@ func TestNewCAEndsAStolenUplink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, ca := meshtest.StartEdgePool(t, 0), certtest.NewCA()
 		th, _ := stealEdge(t, p)
+		time.Sleep(2 * time.Second) // the node loads its certificate files once more after its start, which would restore the old CA
 		th.send(http.MethodHead, "/echo", "", nil)
 		noError(t, p.Permanent.Parts().Mesh.SetIdentity(ca.Node(th.core.Region, th.core.ID), ca.Roots()))
 		time.Sleep(2 * time.Second)
