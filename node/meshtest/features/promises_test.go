@@ -91,7 +91,7 @@ func testWithinTheirTimes(t *testing.T, m *meshtest.Mesh) {
 		t.Errorf("the first thing that a newcomer is told is %s", first)
 	}
 
-	ear := bob.Receive(id, 1)
+	ear := eve.Receive(id, 1) // at the node that is neither home nor standby
 	ada.SayTone(id, 440)
 	speaks := func(n int) func() bool {
 		return func() bool {
@@ -112,15 +112,18 @@ func testWithinTheirTimes(t *testing.T, m *meshtest.Mesh) {
 	ada.Do("DELETE", mute, nil, nil, http.StatusOK)
 	within(m, 500*time.Millisecond, "a listener far away is shown who speaks", speaks(1))
 
-	listeners := func() bool { return m.Nth(0).Metric("rotunda_listeners") == 1 }
-	m.Await("Bob listens", listeners)
-	ear.Player.Close(t.Context())
-	within(m, 5*time.Second, "no session and no pull of the program is held for a listener who has left", func() bool {
-		pulled := slices.ContainsFunc(m.Nth(0).Parts().Mesh.Trace(rotunda.RoomID(id)), func(c cascade.Carried) bool {
+	pulls := func(node int) bool {
+		return slices.ContainsFunc(m.Nth(node).Parts().Mesh.Trace(rotunda.RoomID(id)), func(c cascade.Carried) bool {
 			return c.Stream.Track == rotunda.Program && c.Stream.Epoch != 0 && c.Local
 		})
-		return m.Nth(0).Metric("rotunda_listeners") == 0 && !pulled
+	}
+	m.Await("Eve listens, and the home buffers the program for her", func() bool { return m.Nth(2).Metric("rotunda_listeners") == 1 && pulls(2) && pulls(1) })
+	ear.Player.Close(t.Context())
+	within(m, 5*time.Second, "no session and no pull of the program is held for a listener who has left", func() bool {
+		return m.Nth(2).Metric("rotunda_listeners") == 0 && !pulls(2)
 	})
+	// The home buffers for 10 s after it last counted a listener, who may only be cut off. The standby watches it for as long.
+	within(m, 15*time.Second, "the home and the standby release the program", func() bool { return !pulls(0) && !pulls(1) })
 	ada.Do("POST", "/rooms/"+id+"/end", nil, nil, http.StatusOK)
 	within(m, 2*time.Second, "a room that is over is listed nowhere", func() bool { return listed(m, eve, id) == 0 })
 }
