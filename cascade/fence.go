@@ -1,7 +1,6 @@
 package cascade
 
 import (
-
 	"rotunda"
 	"rotunda/cascade/link"
 	"rotunda/cascade/wire"
