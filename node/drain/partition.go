@@ -62,9 +62,12 @@ func DescribeIsolation(p plan.Partition) string {
 	for _, m := range p.Lost[:min(len(p.Lost), listed)] {
 		ids = append(ids, m.ID)
 	}
-	cause := "they are down, or the network is partitioned"
+	cause := "a node is down, or the network is partitioned"
 	if p.Confirmed {
-		cause = "TCP works, so check the firewall for UDP, and whether they are busy"
+		cause = "TCP works, so a node is restarting or busy, or a firewall blocks UDP"
+	}
+	if len(ids) == 1 {
+		return fmt.Sprintf("isolated: %s does not answer on the cascade port (%s)", ids[0], cause)
 	}
 	return fmt.Sprintf("isolated: %d nodes do not answer on the cascade port, among them %v (%s)", len(p.Lost), ids, cause)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"sync/atomic"
@@ -33,7 +34,10 @@ type event struct {
 	err     error // the connection has ended
 }
 
-var errStarting = errors.New("the node is starting")
+var (
+	errStarting  = errors.New("the node is starting or stopping")
+	errFeedEnded = errors.New("the node is stopping, or this edge has fallen behind its updates")
+)
 
 // dial starts a connection to a core node, which reports to u.events until running ends.
 func (u *Uplink) dial(running context.Context, core rotunda.Member, patience time.Duration) *connection {
@@ -78,7 +82,9 @@ func (u *Uplink) carry(ctx context.Context, c *connection, patience time.Duratio
 		return err
 	}
 	res, err := transport.RoundTrip(q)
-	if err != nil {
+	if errors.Is(err, io.EOF) { // the node closes all streams while its gateway is not running
+		return errStarting
+	} else if err != nil {
 		return err
 	}
 	defer res.Body.Close()
@@ -88,7 +94,9 @@ func (u *Uplink) carry(ctx context.Context, c *connection, patience time.Duratio
 	c.transport, c.link = transport, uplink
 	for feed := json.NewDecoder(res.Body); ; {
 		var next update
-		if err := feed.Decode(&next); err != nil {
+		if err := feed.Decode(&next); errors.Is(err, io.EOF) {
+			return errFeedEnded
+		} else if err != nil {
 			return err
 		}
 		first := timeout.Stop()

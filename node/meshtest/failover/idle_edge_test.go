@@ -1,6 +1,7 @@
 package failover_test
 
 import (
+	"context"
 	"net/http"
 	"testing"
 	"testing/synctest"
@@ -8,6 +9,7 @@ import (
 
 	"rotunda/client/api"
 	"rotunda/internal/network/memnet"
+	"rotunda/node/env"
 	"rotunda/node/meshtest"
 )
 
@@ -91,6 +93,31 @@ func TestEdgeThatDialsAStoppingCoreNoticesItsRestart(t *testing.T) {
 		meshtest.WantAtMost(t, "reconnecting to the restarted core node", meshtest.Took(func() {
 			m.Await("the edge has reconnected", func() bool { return edge.Logged("connected to a core node") == 2 })
 		}), 2*time.Second)
+	})
+}
+
+// A core node accepts uplinks before it has opened its log, and serves them only afterwards.
+func TestEdgeWaitsQuietlyForAStartingCore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.StartWith(t, meshtest.Options{Env: func(_ *meshtest.Node, e *env.Env) {
+			open := e.OpenLog
+			e.OpenLog = func(ctx context.Context) (env.Log, error) {
+				time.Sleep(3 * time.Second)
+				return open(ctx)
+			}
+		}}, "us-east")
+		core, edge := m.Nth(0), m.AddEdge("eu-west")
+		m.Kill(edge)
+		m.Kill(core)
+		resume := m.StopLog() // Restart then returns at once
+		m.Restart(core)
+		edge = m.Restart(edge)
+		resume()
+		m.Await("the edge has connected", edge.Ready)
+		if edge.Logged("cannot use a core node") > 0 || edge.Logged("the node is starting") != 1 {
+			t.Error("the edge does not report once, and without a warning, that its core node is starting")
+		}
 	})
 }
 
