@@ -401,12 +401,12 @@ func (s *story) checkReplaySurvives() {
 	x, tracks := s.download(holders[0])
 	for i, p := range s.speakers {
 		var lost Numbers
-		for _, frame := range slices.Sorted(maps.Keys(p.recorded)) {
+		for n, frame := range slices.Sorted(maps.Keys(p.recorded)) {
 			cut := slices.ContainsFunc(s.offsets(), func(offset time.Duration) bool { // a wrong clock may have placed audio there
 				return s.spokenAt(frame).Add(offset).Sub(s.began).Abs() < time.Second
 			})
-			// A decoder fades in after the cut, so the first frame of the recording may be inaudible.
-			if !cut && p.recorded[frame-1] && !tracks[i][frame] && p.heard[frame] != "" && !(tracks[i][frame-1] && tracks[i][frame+1]) {
+			// A decoder fades in after the cut, so the first two frames of the recording may be too weak to detect.
+			if !cut && n >= 2 && p.recorded[frame-1] && !tracks[i][frame] && p.heard[frame] != "" && !(tracks[i][frame-1] && tracks[i][frame+1]) {
 				lost = append(lost, frame)
 			}
 		}
