@@ -41,6 +41,11 @@ func (StandBy) subject(*State, Actor) rotunda.UserID  { return "" }
 func (TakeHome) subject(*State, Actor) rotunda.UserID { return "" }
 func (HandOver) subject(*State, Actor) rotunda.UserID { return "" }
 
+// Abandoned reports whether an epoch is newer than the home's, and belongs to a standby that has since been replaced.
+func (s *State) Abandoned(epoch rotunda.Epoch) bool {
+	return s.Epoch < epoch && epoch <= s.given && epoch != s.Standby.Epoch
+}
+
 // nextEpoch is one that nobody was given.
 func (s *State) nextEpoch() rotunda.Epoch { return s.given + 1 }
 

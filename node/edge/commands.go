@@ -51,6 +51,8 @@ func (f edgeFacts) mayCommand(s *room.State, cmd room.Command) bool {
 		return home && c.By == f.edge && (c.Node == "" || slices.ContainsFunc(f.cores, func(m rotunda.Member) bool { return m.ID == c.Node }))
 	case room.HandOver:
 		return home && c.By == f.edge
+	case room.TakeHome:
+		return s.Abandoned(c.Epoch) // this only raises the home's epoch, so that the edge's listeners hear it again
 	case room.Speaking:
 		return home || s.Edges.LastHome == f.edge // a former home reports its last seconds
 	case room.Lost, room.Withdraw, room.Decline, room.Tick:

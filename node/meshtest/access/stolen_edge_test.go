@@ -256,6 +256,9 @@ func (th *thief) tryGateway(id rotunda.RoomID, host rotunda.UserID) {
 			}
 		}
 	}
+	for epoch := range 4 { // none of them belongs to a replaced standby
+		th.refused("command", `{"room":%q,"name":"take_home","command":{"Node":%q,"Epoch":%d}}`, id, th.core.ID, epoch)
+	}
 }
 
 // tryRoutes sends every operation of the API on the uplink, without a token. None may achieve or reveal more than it does for a

@@ -18,6 +18,7 @@ import (
 	"rotunda"
 	"rotunda/client/api"
 	"rotunda/control/auth/token"
+	"rotunda/control/room"
 	"rotunda/node/admin"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
@@ -216,6 +217,32 @@ func TestEdgeHomeFails(t *testing.T) {
 		again := m.Restart(m.near).Guest("dan").Listen(room)
 		time.Sleep(3 * time.Second)
 		again.WantNoLoss()
+	})
+}
+
+// Only the edge has heard the standby's program. It takes no older epoch, so it must tell the log.
+func TestEdgeHearsTheHomeAfterAReplacedStandby(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m, us, eu, ap := meshtest.ThreeContinents(t)
+		edge, ada := m.AddEdge("ap-south"), us.Guest("ada")
+		id, bob := ada.CreateRoomWithStandby(ap), edge.Guest("bob")
+		bob.JoinStage(id, ada)
+		bob.Speak(id, 440)
+		listener := edge.Guest("cyd").Listen(id)
+		time.Sleep(3 * time.Second)
+
+		heal := m.Partition(ap, edge)
+		_, err := us.Parts().Control.Do(t.Context(), id, room.Actor{System: true}, room.StandBy{Node: eu.ID, By: us.ID})
+		noError(t, err)
+		m.Await("the standby has taken over", func() bool { return ap.Logged("taking over the room") > 0 })
+		time.Sleep(time.Second)
+		m.Kill(ap)
+		heal()
+		time.Sleep(20 * time.Second)
+		listener.WantGapAtMost(10 * time.Second)
+		time.Sleep(3 * time.Second)
+		listener.WantNoLoss()
 	})
 }
 
