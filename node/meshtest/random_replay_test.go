@@ -286,6 +286,7 @@ func (s *story) checkReplay() {
 			switch at := s.spokenAt(frame); {
 			case tracks[i][frame] || since.IsZero() || at.Before(since.Add(enforceWithin)):
 			case tracks[i][frame-1] && tracks[i][frame+1] && s.mayBeRealigned(p, at):
+			case !tracks[i][frame+1] && s.isBeingMuted(p, at):
 			case !s.isNamed(x, at):
 				unnamed = append(unnamed, frame)
 			case !s.mayBeLost(at):
@@ -333,6 +334,17 @@ func (s *story) isNamed(x replayIndex, at time.Time) bool {
 			if (period{gap.From.Add(-delayMax), gap.Until.Add(delayMax)}).contains(at.Add(offset).Round(0)) {
 				return true
 			}
+		}
+	}
+	return false
+}
+
+// isBeingMuted reports whether the host had already asked to mute or demote a speaker at a time, and that was still taking effect.
+// The node that records may enforce it before the home does.
+func (s *story) isBeingMuted(p *storySpeaker, at time.Time) bool {
+	for _, r := range s.requests {
+		if r.ssrc == p.ssrc && (r.action == mute || r.action == demote) && r.outcome != refused && r.contains(at) && at.Sub(r.from) < enforceWithin {
+			return true
 		}
 	}
 	return false
