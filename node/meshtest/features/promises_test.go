@@ -91,7 +91,11 @@ func testWithinTheirTimes(t *testing.T, m *meshtest.Mesh) {
 		t.Errorf("the first thing that a newcomer is told is %s", first)
 	}
 
-	ear := eve.Receive(id, 1) // at the node that is neither home nor standby
+	standby, other := 0, 2 // node 1 is the home
+	if ada.Standby(rotunda.RoomID(id)) == m.Nth(other) {
+		standby, other = other, standby
+	}
+	ear := eve.AtNth(other).Receive(id, 1)
 	ada.SayTone(id, 440)
 	speaks := func(n int) func() bool {
 		return func() bool {
@@ -117,13 +121,15 @@ func testWithinTheirTimes(t *testing.T, m *meshtest.Mesh) {
 			return c.Stream.Track == rotunda.Program && c.Stream.Epoch != 0 && c.Local
 		})
 	}
-	m.Await("Eve listens, and the home buffers the program for her", func() bool { return m.Nth(2).Metric("rotunda_listeners") == 1 && pulls(2) && pulls(1) })
+	m.Await("Eve listens, and the home buffers the program for her", func() bool {
+		return m.Nth(other).Metric("rotunda_listeners") == 1 && pulls(other) && pulls(1)
+	})
 	ear.Player.Close(t.Context())
 	within(m, 5*time.Second, "no session and no pull of the program is held for a listener who has left", func() bool {
-		return m.Nth(2).Metric("rotunda_listeners") == 0 && !pulls(2)
+		return m.Nth(other).Metric("rotunda_listeners") == 0 && !pulls(other)
 	})
 	// The home buffers for 10 s after it last counted a listener, who may only be cut off. The standby watches it for as long.
-	within(m, 15*time.Second, "the home and the standby release the program", func() bool { return !pulls(0) && !pulls(1) })
+	within(m, 15*time.Second, "the home and the standby release the program", func() bool { return !pulls(standby) && !pulls(1) })
 	ada.Do("POST", "/rooms/"+id+"/end", nil, nil, http.StatusOK)
 	within(m, 2*time.Second, "a room that is over is listed nowhere", func() bool { return listed(m, eve, id) == 0 })
 }
