@@ -317,6 +317,9 @@ func (l *Listener) take() []frame {
 // jitterMax is the longest interval between two packets that WantNoLoss accepts. A player buffers this much.
 const jitterMax = 60 * time.Millisecond
 
+// overtakenMax is how long WantNoLoss waits for frames that newer ones have overtaken.
+const overtakenMax = 200 * time.Millisecond
+
 // WantNoLoss checks that every frame has arrived exactly once and contained audio, and that the stream never paused.
 // Frames may arrive out of order, as they do when the cascade switches to a shorter path.
 func (l *Listener) WantNoLoss() {
@@ -329,9 +332,13 @@ func (l *Listener) WantNoLossWithPause(limit time.Duration) {
 	t := l.user.mesh.t
 	t.Helper()
 	frames := l.take()
-	l.checkGap(frames, limit)
 	first := frames[0].sequence
 	offset := func(f frame) int { return int(int16(f.sequence - first)) }
+	if slices.ContainsFunc(frames, func(f frame) bool { return offset(f) >= len(frames) }) { // the missing frames may be on the longer path
+		time.Sleep(overtakenMax)
+		frames = append(frames, l.take()[1:]...)
+	}
+	l.checkGap(frames, limit)
 	frames = slices.DeleteFunc(frames, func(f frame) bool { return offset(f) < 0 })
 	slices.SortStableFunc(frames, func(a, b frame) int { return offset(a) - offset(b) })
 	for i, f := range frames[1:] {
