@@ -63,7 +63,8 @@ func (n *Node) settled(s *services) bool {
 	}
 	alive := 0
 	for _, m := range n.mesh.Members() {
-		if m.State == rotunda.Alive {
+		named := !m.Edge || slices.Contains(n.cfg.Gossip.Seeds, m.Addresses.Gossip)
+		if m.State == rotunda.Alive && (named || n.isEdge) { // a core node needs the others' recordings, so other edges do not count
 			alive++
 		}
 	}
