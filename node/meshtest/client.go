@@ -317,7 +317,7 @@ func (l *Listener) take() []frame {
 // jitterMax is the longest interval between two packets that WantNoLoss accepts. A player buffers this much.
 const jitterMax = 60 * time.Millisecond
 
-// overtakenMax is how long WantNoLoss waits for frames that newer ones have overtaken.
+// overtakenMax limits the wait for frames that arrive out of order.
 const overtakenMax = 200 * time.Millisecond
 
 // WantNoLoss checks that every frame has arrived exactly once and contained audio, and that the stream never paused.
