@@ -43,7 +43,7 @@ type Policy struct {
 	NewGuestMinutes int            `json:"newGuestMinutes,omitempty" range:"1,10080" doc:"For how many minutes a guest's identity counts as new. If omitted, it is 10." example:"10" editDoc:"For how many minutes a guest's identity counts as new. Defaults to 10."`
 	Quality         Quality        `json:"quality,omitempty" reset:"default" enum:"economy,standard,studio" doc:"The audio quality. If omitted, it is the operator's default. The operator's ceiling can lower it." example:"economy" editDoc:"The audio quality. Set it to default to use the operator's setting. GET /v1/door has that setting and the highest allowed value."`
 
-	Ceiling Ceiling `json:"loudnessCeiling,omitempty" enum:"on,off" doc:"Whether speakers below co-host are limited to -14 LUFS. If omitted, it is on." example:"off" editDoc:"Whether speakers below co-host are limited to -14 LUFS."`
+	Ceiling Ceiling `json:"loudnessCeiling,omitempty" enum:"on,off" doc:"Whether speakers below co-host are limited to -14 LUFS over 3 s and -10 LUFS over 400 ms. If omitted, it is on." example:"off" editDoc:"Whether speakers below co-host are limited to -14 LUFS over 3 s and -10 LUFS over 400 ms."`
 }
 
 // Asking says who may ask to speak.
