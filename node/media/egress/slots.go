@@ -5,6 +5,7 @@ import (
 
 	"rotunda"
 	"rotunda/node/audio/mix"
+	"rotunda/node/audio/opus"
 )
 
 // SlotsMax is how many of the other speakers a speaker hears at once, each on a track of their own.
@@ -22,6 +23,11 @@ const (
 	decayPerFrame = 0.5                    // dB that the remembered loudness falls in 20 ms: 25 dB a second
 )
 
+// quietestLoudness is the rotunda.Frame.Loudness of a frame without a voice. Unlike its level, a sender cannot falsify that.
+const quietestLoudness = 1
+
+var silence = opus.Silence()
+
 // Slots chooses which of the other speakers' streams one speaker's session gets, at most one to a track, and keeps
 // each track a continuous RTP stream while its speakers change. A packet names its speaker as a source only during speech, as the
 // program does, so that the client knows who is talking. Make it with NewSlots.
@@ -36,6 +42,7 @@ type slot struct {
 	holder *speaker // nil: free
 	ssrc   rotunda.SSRC
 	since  time.Time
+	loud   bool // the last frame that changed the listener's decoder had a voice
 }
 
 type speaker struct {
@@ -78,13 +85,22 @@ func (s *Slots) Frame(now time.Time, ssrc rotunda.SSRC, epoch rotunda.Epoch, f *
 		}
 	}
 	sp.hear(now, f.Level)
-	speaking := sp.detector.Speaking(f)
-	if sp.slot < 0 && !s.seat(now, ssrc, sp) {
+	speaking, first := sp.detector.Speaking(f), sp.slot < 0
+	if first && !s.seat(now, ssrc, sp) {
 		return 0, Packet{}, Unheard
 	}
-	p, drop = s.slots[sp.slot].out.packet(now, f)
+	sl := &s.slots[sp.slot]
+	p, drop = sl.out.packet(now, f)
 	if drop != None {
 		return 0, Packet{}, drop
+	}
+	switch {
+	case first && sl.loud && f.Loudness != 0:
+		// A decoder predicts a frame's energy from the previous frame, so the former holder's voice would amplify this speaker's first
+		// frames beyond the loudness ceiling. A frame of silence clears that state.
+		p.Payload, sl.loud = silence, false
+	case len(f.Payload) > 2: // DTX leaves the state unchanged
+		sl.loud = f.Level <= voiceLevel || f.Loudness > quietestLoudness
 	}
 	if speaking {
 		p.Sources = rotunda.SourcesOf(ssrc)
