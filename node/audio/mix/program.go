@@ -38,6 +38,9 @@ const (
 	stoppedAfter = time.Second
 	// tailFrames is the number of silent frames after the last voice. They flush the listeners' decoders.
 	tailFrames = 3
+	// A decoder predicts a frame's energy from the previous frame. One that is louder than amplifyingLevel, in -dBov, can amplify
+	// another speaker's first frames beyond the loudness ceiling.
+	amplifyingLevel = 50
 )
 
 // silence is a CELT packet with 20 ms of digital silence (RFC 6716 §4.3).
@@ -57,6 +60,7 @@ type program struct {
 	made    rotunda.Frame // the frame that out receives
 	sent    time.Duration // when the last frame was emitted
 	listed  bool          // that frame had sources
+	loud    bool          // the last frame that changed the listeners' decoders was louder than amplifyingLevel
 	tail    int           // silent frames that are still to be sent
 	alone   int           // consecutive slots with at most one voice
 	overlap float64       // recent slots with several voices
@@ -187,7 +191,7 @@ func (m *Mixer) chooseVoices() (voices int) {
 func (m *Mixer) forwards(lead *speaker) bool {
 	in := lead.current
 	switch {
-	case m.alone == 0 || in == nil || !m.mayForward(lead, in):
+	case m.alone == 0 || in == nil || !m.mayForward(lead, in) || m.wouldAmplify(lead):
 		return false
 	case !m.held.mixed || m.overloaded || in.paused:
 		return true
@@ -200,6 +204,13 @@ func (m *Mixer) forwards(lead *speaker) bool {
 	}
 	unvoiced := !in.celt && lead.track != nil && lead.track.unvoiced
 	return unvoiced || !in.voice || in.loudness() <= lead.loud-gapDepth || m.alone >= aloneMax
+}
+
+// wouldAmplify reports whether the lead is subject to the loudness ceiling, and would directly follow another speaker's loud packet.
+// The first frame of a mix does not depend on the previous one.
+func (m *Mixer) wouldAmplify(lead *speaker) bool {
+	h := &m.held
+	return m.forwarding != lead && !h.mixed && lead.current.measured != 0 && (m.loud || h.pending && h.Level < amplifyingLevel)
 }
 
 // isLate reports whether a speaker's frames have stopped in mid-speech, without a packet that announces a pause.
@@ -290,6 +301,9 @@ func (m *Mixer) withdraw(s *speaker) {
 // emit sends a frame.
 func (m *Mixer) emit(f *rotunda.Frame) {
 	m.made, m.sent, m.listed = *f, m.now, f.Sources.Len() > 0
+	if len(f.Payload) > 2 { // DTX leaves a decoder's state unchanged
+		m.loud = f.Level < amplifyingLevel
+	}
 	m.made.Origin = rotunda.Micros(m.zero) + m.now.Microseconds()
 	m.out.WriteFrame(&m.made)
 }

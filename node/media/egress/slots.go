@@ -69,6 +69,7 @@ func NewSlots(tracks int, sequence uint16, timestamp uint32) *Slots {
 // on it, whose Payload aliases the frame's.
 func (s *Slots) Frame(now time.Time, ssrc rotunda.SSRC, epoch rotunda.Epoch, f *rotunda.Frame) (track int, p Packet, drop Drop) {
 	sp := s.speakers[ssrc]
+	first := sp == nil || sp.slot < 0 || epoch > sp.epoch // of this session on its track
 	switch {
 	case sp == nil:
 		if len(s.speakers) >= speakersMax {
@@ -85,8 +86,8 @@ func (s *Slots) Frame(now time.Time, ssrc rotunda.SSRC, epoch rotunda.Epoch, f *
 		}
 	}
 	sp.hear(now, f.Level)
-	speaking, first := sp.detector.Speaking(f), sp.slot < 0
-	if first && !s.seat(now, ssrc, sp) {
+	speaking := sp.detector.Speaking(f)
+	if sp.slot < 0 && !s.seat(now, ssrc, sp) {
 		return 0, Packet{}, Unheard
 	}
 	sl := &s.slots[sp.slot]
@@ -96,7 +97,7 @@ func (s *Slots) Frame(now time.Time, ssrc rotunda.SSRC, epoch rotunda.Epoch, f *
 	}
 	switch {
 	case first && sl.loud && f.Loudness != 0:
-		// A decoder predicts a frame's energy from the previous frame, so the former holder's voice would amplify this speaker's first
+		// A decoder predicts a frame's energy from the previous frame, so the previous session's voice would amplify this one's first
 		// frames beyond the loudness ceiling. A frame of silence clears that state.
 		p.Payload, sl.loud = silence, false
 	case len(f.Payload) > 2: // DTX leaves the state unchanged
