@@ -262,6 +262,7 @@ type portHandler struct {
 func (h portHandler) Frame(a wire.Alias, f *rotunda.Frame) {
 	m := h.m
 	var takers []*Subscription
+	var late bool
 	m.mu.Lock()
 	s, drop := m.core.Arrive(h.port, a, f)
 	if s != nil && s.Unsettled() {
@@ -271,7 +272,7 @@ func (h portHandler) Frame(a wire.Alias, f *rotunda.Frame) {
 		s.Aged(rotunda.Micros(time.Now()) - f.Origin)
 		m.forward(s, h.port, f)
 		if w := m.takers[s]; w != nil {
-			takers = w.subs
+			takers, late = w.subs, s.Late(f.Seq)
 		}
 	}
 	m.mu.Unlock()
@@ -279,7 +280,7 @@ func (h portHandler) Frame(a wire.Alias, f *rotunda.Frame) {
 		m.dropped(string(drop))
 	}
 	for _, t := range takers {
-		t.take(f)
+		t.take(f, late)
 	}
 }
 

@@ -72,7 +72,7 @@ func (p *Publication) Write(f *rotunda.Frame) {
 	takers := p.subs
 	p.m.mu.Unlock()
 	for _, s := range takers {
-		s.take(f)
+		s.take(f, false)
 	}
 }
 
@@ -137,6 +137,7 @@ type Subscription struct {
 
 	mu     sync.Mutex // held while the sink runs; guards what follows
 	closed bool
+	begun  bool // the sink has had a frame
 	onSum  func(sum []byte)
 	onAsk  func(question []byte) []byte
 }
@@ -207,11 +208,11 @@ func (m *Mesh) setSubs(w *want, subs []*Subscription) {
 	}
 }
 
-// take gives one frame to the sink.
-func (s *Subscription) take(f *rotunda.Frame) {
+// take gives one frame to the sink. Like a remote subscriber, the sink does not begin with a late one (relay.Stream.Admit).
+func (s *Subscription) take(f *rotunda.Frame, late bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.closed {
+	if s.begun = s.begun || !late; s.begun && !s.closed {
 		s.sink(f)
 	}
 }
@@ -256,7 +257,7 @@ func (m *Mesh) reconsider(w *want) {
 // as by another. Called with m.mu held.
 func (m *Mesh) forward(s *relay.Stream, from relay.Port, f *rotunda.Frame) {
 	for i, o := range s.Outs() {
-		if l := m.ports[o.Port]; l != nil && o.Port != from {
+		if l := m.ports[o.Port]; l != nil && o.Port != from && s.Admit(i, f.Seq) {
 			l.Send(o.Alias, s.Rank(i), f)
 		}
 	}

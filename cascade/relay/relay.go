@@ -77,6 +77,7 @@ type sub struct {
 	resumed int              // replays that it has had
 	rank    wire.Rank
 	shed    bool // it was last notified that its frames are dropped further up
+	begun   bool // it has been sent a frame
 }
 
 // upstream is one pull, asked for or waiting for its link.
@@ -98,6 +99,17 @@ type upstream struct {
 
 // Outs is where the frames of the stream go, apart from this node. It is valid until the next call to the Core.
 func (s *Stream) Outs() []Out { return s.outs }
+
+// Late reports whether a frame with a higher number arrived before this one.
+func (s *Stream) Late(seq rotunda.Seq) bool { return seq < s.window.newest }
+
+// Admit reports whether Outs()[i] gets a frame. A subscriber does not begin with a late frame, because it would then lack the
+// frames that passed before it subscribed, unless it has asked for a replay.
+func (s *Stream) Admit(i int, seq rotunda.Seq) bool {
+	b := &s.subs[i]
+	b.begun = b.begun || b.resumed > 0 || !s.Late(seq)
+	return b.begun
+}
 
 // Wanted reports whether anybody takes the stream.
 func (s *Stream) Wanted() bool { return s.local || len(s.outs) > 0 }

@@ -88,6 +88,34 @@ func subscribe(alias wire.Alias, path ...rotunda.NodeID) wire.Subscribe {
 	return wire.Subscribe{Alias: alias, Stream: program, Path: path}
 }
 
+// A replay for one subscriber passes the relay just after two others have subscribed.
+func TestSubscriberDoesNotBeginWithALateFrame(t *testing.T) {
+	c := newTable(t)
+	c.LinkUp(1, "b")
+	c.LinkUp(2, "origin")
+	c.receive(1, subscribe(7, "origin"))
+	admitted := func(seq rotunda.Seq, want ...wire.Alias) {
+		t.Helper()
+		var got []wire.Alias
+		s, _ := c.Arrive(2, 1, &rotunda.Frame{Seq: seq})
+		for i, o := range s.Outs() {
+			if s.Admit(i, seq) {
+				got = append(got, o.Alias)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("frame %d goes to the aliases %v, want %v", seq, got, want)
+		}
+	}
+	admitted(25, 7)
+	c.receive(1, subscribe(8, "origin"))
+	c.receive(1, subscribe(9, "origin"))
+	c.receive(1, wire.Resume{Alias: 9, From: 15})
+	admitted(15, 7, 9)
+	admitted(27, 7, 8, 9)
+	admitted(26, 7, 8, 9)
+}
+
 func TestRelayPullsOnceAndLetsGo(t *testing.T) {
 	c := newTable(t)
 	c.want("link to b", c.LinkUp(1, "b"), "")
