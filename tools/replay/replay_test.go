@@ -35,6 +35,7 @@ func TestReplay(t *testing.T) {
 		}
 	})
 	t.Run("a sweep lists its failures", func(t *testing.T) {
+		t.Setenv("ROTUNDA_THOROUGH", "") // it would be part of the commands
 		o := o
 		o.schedule, o.rounds = "7", 2
 		err := runAll(t.Context(), o, []test{byName["TestFails"], byName["TestMachine"]})
