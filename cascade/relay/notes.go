@@ -50,8 +50,11 @@ func (c *Core) Silence(room rotunda.RoomID, tracks []rotunda.Track) {
 		c.silent[room] = slices.Clone(tracks)
 	}
 	for k, s := range c.streams {
-		if k.Stream.Room == room {
-			s.silenced = silences(tracks, k.Stream.Track)
+		if k.Stream.Room != room {
+			continue
+		}
+		if s.silenced = silences(tracks, k.Stream.Track); s.silenced {
+			c.forgetHistory(s) // it would be replayed after the silence, however long that lasts
 		}
 	}
 }

@@ -116,6 +116,21 @@ func TestSubscriberDoesNotBeginWithALateFrame(t *testing.T) {
 	admitted(26, 7, 8, 9)
 }
 
+func TestFramesFromBeforeASilenceAreNotReplayed(t *testing.T) {
+	c := newTable(t)
+	c.LinkUp(1, "origin")
+	c.local("origin")
+	replayed := func() int { return len(slices.Collect(c.From(key("origin"), 1))) }
+	c.Arrive(1, 1, &rotunda.Frame{Seq: 1})
+	c.Arrive(1, 1, &rotunda.Frame{Seq: 2})
+	before := replayed()
+	c.Silence(program.Room, []rotunda.Track{program.Track})
+	c.Silence(program.Room, nil)
+	if after := replayed(); before != 2 || after != 0 {
+		t.Errorf("a replay has %d frames before the silence and %d after it, want 2 and 0", before, after)
+	}
+}
+
 func TestRelayPullsOnceAndLetsGo(t *testing.T) {
 	c := newTable(t)
 	c.want("link to b", c.LinkUp(1, "b"), "")
