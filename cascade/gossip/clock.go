@@ -21,10 +21,23 @@ func (g *Gossip) clockBase(now time.Time) clock.Base { return clock.BaseOf(now, 
 
 // ClockSkew returns how far this node's clock is ahead of the other members' clocks, or 0 if none of them is alive.
 func (g *Gossip) ClockSkew() time.Duration {
-	if g.clocksLost.Load() {
-		return 0
+	skew, _ := g.skew()
+	return skew
+}
+
+// skew compares the local clock with the core nodes that have answered a ping since they were last down. ok is false if there are none.
+// An older sample is still better than none for Correct, but the member's clock may have been set since, so it does not justify a warning.
+func (g *Gossip) skew() (skew time.Duration, ok bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	var samples []clock.Sample
+	for _, e := range g.sorted {
+		if e.believed && e.measured && e.state().Up() {
+			samples = append(samples, e.clock)
+		}
 	}
-	return g.peerClocks().Skew(g.clockBase(time.Now()))
+	own := g.clockBase(time.Now())
+	return clock.Peers{}.Next(own, samples).Skew(own), len(samples) > 0
 }
 
 // ClockInDoubt reports whether this node's clock disagrees with the records of all live members, and too few pings have been
@@ -53,9 +66,9 @@ func (g *Gossip) ClockInDoubt() bool {
 // logSkew logs a message when this node's clock skew exceeds clock.SkewMax, and another when the skew is back within
 // that limit.
 func (g *Gossip) logSkew() {
-	skew := g.ClockSkew()
+	skew, ok := g.skew()
 	switch skewed := skew.Abs() > clock.SkewMax; {
-	case g.clocksLost.Load(), g.skewed.Swap(skewed) == skewed:
+	case !ok, g.skewed.Swap(skewed) == skewed:
 	case skewed:
 		g.log.Warn("this node's clock differs from the other nodes", "skew", skew.Round(time.Millisecond))
 	default:
@@ -70,12 +83,13 @@ func (g *Gossip) peerClocks() clock.Peers {
 	return clock.Peers{}
 }
 
-// publishClocks stores the clock samples of the live core nodes for Correct and ClockSkew. A node that has lost all of them keeps
+// publishClocks stores the clock samples of the live core nodes for Correct. A node that has lost all of them keeps
 // its last samples for as long as it lists them, because they may only be restarting. The caller holds g.mu.
 func (g *Gossip) publishClocks() {
 	var samples []clock.Sample
 	cores, listed := 0, false
 	for _, e := range g.sorted {
+		e.measured = e.measured && e.state().Up()
 		core := e.believed && !e.edge
 		if listed = listed || core; !core || e.state() == rotunda.Left {
 			continue
@@ -84,8 +98,7 @@ func (g *Gossip) publishClocks() {
 			samples = append(samples, e.clock)
 		}
 	}
-	lost := len(samples) == 0 && listed
-	if g.clocksLost.Store(lost); lost {
+	if len(samples) == 0 && listed {
 		return
 	}
 	if g.self.Edge && len(samples) == cores { // even a single core node outvotes the local clock

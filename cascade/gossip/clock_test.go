@@ -64,3 +64,30 @@ func TestClockInDoubt(t *testing.T) {
 		until(t, "a has measured b's clock", func() bool { return !a.ClockInDoubt() })
 	})
 }
+
+// The clock of a member that was down may have been set since, so its old sample must not bring a warning back.
+func TestSkewIgnoresSampleFromBeforeAnOutage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		world, ca := newWorld(t), certtest.NewCA()
+		identity := member(ca, "us", "b")
+		a, _ := startOn(t, world, "10.0.0.1", member(ca, "eu", "a"))
+		b, crash := startOn(t, world, "10.0.0.2", identity, a.Address())
+		until(t, "b alive", a.sees("b", rotunda.Alive))
+		crash()
+		until(t, "b suspect", a.sees("b", rotunda.Suspect))
+		if err := a.ReceiveAck(b.Gossip, -time.Minute); err != nil {
+			t.Fatal(err)
+		}
+		if skew := a.ClockSkew().Round(time.Second); skew != time.Minute {
+			t.Fatalf("the skew is %v, want 1m", skew)
+		}
+		until(t, "b dead", a.sees("b", rotunda.Dead))
+		startOn(t, world, "10.0.0.3", identity, a.Address())
+		until(t, "b alive again", a.sees("b", rotunda.Alive))
+		a.Tick()
+		if skew := a.ClockSkew().Round(time.Second); skew != 0 {
+			t.Errorf("after b has returned with a correct clock, the skew is %v", skew)
+		}
+	})
+}

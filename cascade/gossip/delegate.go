@@ -49,6 +49,7 @@ type entry struct {
 	goneAt   time.Time
 	pinged   int64         // time in the latest answer to a ping, ms since 1970
 	clock    clock.Sample  // from the latest answer to a ping; zero before the first
+	measured bool          // clock is a core node's, and was sampled after the member was last down
 	rtt      time.Duration // smoothed round-trip time of pings; zero before the first answer
 	moved    bool          // memberlist does not know it at the address in its newest record
 	movedAt  time.Time     // when memberlist last changed its state while moved was set
@@ -366,7 +367,7 @@ func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payl
 		e.member.Coordinate, e.suspect, e.rtt = c, false, smoothRTT(e.rtt, rtt)
 	}
 	if err == nil && !e.edge { // even if it is older than the last one: the peer's clock may have been stepped back
-		e.clock = clock.Measure(time.UnixMilli(at), elapsed, rtt)
+		e.clock, e.measured = clock.Measure(time.UnixMilli(at), elapsed, rtt), true
 		g.publishClocks()
 	}
 	g.mu.Unlock()

@@ -82,3 +82,6 @@ func (g *Gossip) RenewSilently(c tls.Certificate) (err error) {
 	g.hello, err = encodeHello(g.self.ID, c.Certificate)
 	return err
 }
+
+// Tick does the work of the loop's next tick now.
+func (g *Gossip) Tick() { g.tick() }

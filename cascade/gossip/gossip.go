@@ -101,10 +101,9 @@ type Gossip struct {
 
 	memberlist atomic.Pointer[memberlist.Memberlist] // nil before Run
 
-	started    time.Time                   // zero of the monotonic clock
-	clocks     atomic.Pointer[clock.Peers] // nil before the first sample
-	skewed     atomic.Bool                 // a skew was logged
-	clocksLost atomic.Bool                 // the samples in clocks are those of members that are down
+	started time.Time                   // zero of the monotonic clock
+	clocks  atomic.Pointer[clock.Peers] // nil before the first sample
+	skewed  atomic.Bool                 // a skew was logged
 
 	changed   chan struct{} // capacity 1; a token when Members has changed. Never closed
 	revoked   func(rotunda.NodeID) bool
