@@ -16,7 +16,7 @@ const (
 	// peakMax is the square of the largest sample of limited audio, -4 dBFS. The codec adds to it.
 	peakMax = .4
 	// primeFrames is the number of earlier packets that bring a new decoder up to date.
-	primeFrames = 4
+	primeFrames = 6
 	// fallSamples is the length of the ramp to a lower gain, 1 ms. A higher gain is reached at the end of the frame.
 	fallSamples = 48
 )
@@ -37,10 +37,11 @@ type codecs struct {
 	packet    [rotunda.PayloadMax]byte
 }
 
-// pass keeps a packet that passes unchanged, and releases the codecs.
+// pass keeps a packet that passes unchanged if it has audio, and releases the codecs.
 func (a *attenuator) pass(payload []byte) {
-	a.codecs = nil
-	a.remember(payload)
+	if a.codecs = nil; !isDTX(payload) {
+		a.remember(payload)
+	}
 }
 
 func (a *attenuator) remember(payload []byte) {

@@ -90,21 +90,10 @@ func play(speakers ...[][]byte) (r result) {
 
 // decode returns the sum of some streams in stereo.
 func decode(streams ...[][]byte) []float32 {
-	sum, samples := make([]float32, 2*opus.FrameSamples*len(streams[0])), make([]float32, 2*opus.FrameSamples)
+	sum := make([]float32, 2*opus.FrameSamples*len(streams[0]))
 	for _, packets := range streams {
-		decoder := must(opus.NewStereoDecoder())
-		for n, p := range packets {
-			switch {
-			case len(p) > 0:
-				must(decoder.Decode(p, samples))
-			case n+1 < len(packets) && len(packets[n+1]) > 0:
-				must(decoder.DecodeLost(packets[n+1], samples))
-			default:
-				must(decoder.Conceal(samples))
-			}
-			for k, v := range samples {
-				sum[n*len(samples)+k] += v
-			}
+		for i, v := range must(ceilingtest.Decode(packets)) {
+			sum[i] += v
 		}
 	}
 	return sum

@@ -32,6 +32,7 @@ type limiterState struct {
 	gain       float64 // of the power; 0 while the frames pass unchanged
 	began      int64   // the index in out at which limiting began
 	onsetError float64 // the factor by which onsetPower exceeds the measured power
+	splice     splice
 	attenuator attenuator
 	frame      rotunda.Frame
 }
@@ -85,6 +86,7 @@ func (s *limiterState) limit(f *rotunda.Frame, power float64, others energies, l
 	if calm := forgetFrames - s.in.recent; s.gain == 1 && (calm >= 2*second || calm >= second && power < pausePower) {
 		s.gain = 0
 	}
+	power = max(power, s.splicedPower(f))
 	most := s.onsetPower(f.Payload, power)
 	if most > pausePower && most*cmp.Or(s.gain, 1) > s.out.allowance(limitsBeside(others, passShare)) {
 		if s.in.recent = forgetFrames; s.gain == 0 {
@@ -98,7 +100,7 @@ func (s *limiterState) limit(f *rotunda.Frame, power float64, others energies, l
 	// Limited speakers share an amplitude, so their sum stays within its limits even if they all send the same audio.
 	target := speechPower * min(1, 3/float64((limited+1)*(limited+1)))
 	s.adjustGain(power, target)
-	if len(f.Payload) <= 2 && power < pausePower { // DTX
+	if isDTX(f.Payload) && power < pausePower {
 		return f, power
 	}
 	most = min(2*power, s.out.allowance(limitsBeside(others, 1))/codecError)

@@ -38,18 +38,29 @@ type Meter struct {
 	distrust  int     // remaining frames whose level is replaced
 	settling  int     // remaining frames whose audio Audio does not return
 	decoded   bool    // samples hold the last frame
+	order     order
 }
 
 // Measure sets f.Loudness, and corrects f.Level if the sender reports false levels. It returns the frame's power for a Monitor.
 // f.Loudness is higher than that if the frame must not pass: it is corrupt, or has a harmful peak or false error correction.
 func (m *Meter) Measure(f *rotunda.Frame) (power float64) {
+	if f.Seq < m.newest {
+		power = m.measureLate(f)
+	} else {
+		power = m.measure(f)
+		m.order.measureAgain(f)
+	}
+	m.order.keep(f)
+	return power
+}
+
+// measure is like Measure, for a frame that the decoder is to receive next.
+func (m *Meter) measure(f *rotunda.Frame) (power float64) {
 	if m.decoded = false; m.newest != 0 && f.Seq != m.newest+1 {
 		m.Interrupt()
 	}
 	lost, gap := m.newest != 0 && f.Seq > m.newest+1, m.newest != 0 && framesBetween(m.timestamp, f.Timestamp) > 1
-	if f.Seq > m.newest {
-		m.newest, m.timestamp = f.Seq, f.Timestamp
-	}
+	m.newest, m.timestamp = f.Seq, f.Timestamp
 	info, err := packet.Parse(f.Payload)
 	if err == nil && info.Empty && m.power < pausePower { // after a loud frame, decoders would continue its audio
 		f.Loudness, m.suspect = loudnessOf(0), max(m.suspect, 1)
@@ -84,7 +95,7 @@ func (m *Meter) Measure(f *rotunda.Frame) (power float64) {
 // hasFalseCorrection reports whether a packet's error correction is far louder than the audio that it claims to repeat. A listener who
 // loses the previous packet would play it. Spot checks depend on a hash of f.Origin, which the sender cannot predict.
 func (m *Meter) hasFalseCorrection(f *rotunda.Frame, expected float64) bool {
-	if m.suspect == 0 && f.Seq == m.newest && uint64(f.Origin)*0x9e3779b97f4a7c15 > math.MaxUint64/spotCheck {
+	if m.suspect == 0 && uint64(f.Origin)*0x9e3779b97f4a7c15 > math.MaxUint64/spotCheck {
 		return false
 	}
 	if powerFromStart((*opus.Decoder).DecodeLost, f.Payload) < max(loudPower, 10*expected) { // a new decoder can play honest speech 8 dB too loud
@@ -105,6 +116,23 @@ func (m *Meter) Audio() (samples []float32, pitch int) {
 
 // Interrupt makes Audio return nil until the frames so far no longer affect the decoder.
 func (m *Meter) Interrupt() { m.decoded, m.settling = false, settleFrames }
+
+// primedMeter returns a stereo Meter that has decoded some packets.
+func primedMeter(f *rotunda.Frame, packets ...[]byte) *Meter {
+	m := new(Meter)
+	_ = m.prepare(true) // measure tries again, and refuses the frame
+	for _, payload := range packets {
+		m.loudness(f, payload)
+	}
+	return m
+}
+
+// loudness decodes the next packet, and returns its rotunda.Frame.Loudness. f is the frame that is being measured.
+func (m *Meter) loudness(f *rotunda.Frame, payload []byte) uint8 {
+	next := rotunda.Frame{Origin: f.Origin, Payload: payload}
+	m.measure(&next)
+	return next.Loudness
+}
 
 // prepare creates a decoder with enough channels.
 func (m *Meter) prepare(stereo bool) error {

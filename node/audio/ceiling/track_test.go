@@ -110,3 +110,97 @@ func TestProgramThatChangesSpeakers(t *testing.T) {
 		}
 	}
 }
+
+// A stream has a tone in mono, and then the start of a faint one in stereo.
+func TestStreamThatChangesToStereo(t *testing.T) {
+	stereo := celt
+	stereo.Stereo = true
+	for seed := range uint64(20) {
+		rng := rand.New(rand.NewPCG(seed, 7))
+		hertz := 300 + 3000*rng.Float64()
+		onset := slices.Concat(make([]float32, 5*opus.FrameSamples), tone(hertz, .005*float64(1+seed), 1)[:10*opus.FrameSamples])
+		var group ceiling.Group
+		var played [][]byte
+		limiter := group.NewLimiter(1, "")
+		for _, f := range measured(slices.Concat(encode(celt, tone(hertz, .1, 1)), encode(stereo, ceilingtest.Stereo(onset))[5:])) {
+			played = append(played, bytes.Clone(limiter.Limit(start, f).Payload))
+		}
+		if got := ceilingtest.Loudest(decode(played)); !got.Within(ceilingtest.Ceiling) {
+			t.Errorf("seed %d, %.0f Hz: %v", seed, hertz, got)
+		}
+	}
+}
+
+// reordered returns what is played of packets that arrive in the given order: live, and by a replay, which limits them in their own order.
+func reordered(packets [][]byte, order []int) (live, replay [][]byte) {
+	var meter ceiling.Meter
+	limiter, frames := new(ceiling.Group).NewLimiter(1, ""), make([]*rotunda.Frame, len(packets))
+	live = make([][]byte, len(packets))
+	for _, n := range order {
+		frames[n] = frame(n, packets[n])
+		meter.Measure(frames[n])
+		if f := limiter.Limit(start, frames[n]); f != nil {
+			live[n] = bytes.Clone(f.Payload)
+		}
+	}
+	limiter = new(ceiling.Group).NewLimiter(1, "")
+	for _, f := range frames {
+		replay = append(replay, bytes.Clone(limiter.Limit(start, f).Payload))
+	}
+	return live, replay
+}
+
+func inOrder(packets [][]byte) (order []int) {
+	for n := range packets {
+		order = append(order, n)
+	}
+	return order
+}
+
+// On a weak uplink, one packet in ten is resent and arrives up to 200 ms late.
+func TestReorderedSpeechIsUnchanged(t *testing.T) {
+	for seed := range uint64(6 * ceilingtest.Voices) {
+		rng := rand.New(rand.NewPCG(seed, 9))
+		audio := ceilingtest.Speech(int(seed)%ceilingtest.Voices, -20)
+		packets := encode([]opus.EncoderConfig{browser, celt}[seed%2], audio[:min(len(audio), 3*pcm.Rate)])
+		order := inOrder(packets)
+		for n := len(order) - 12; n > 0; n-- {
+			if rng.IntN(10) == 0 {
+				order = slices.Insert(slices.Delete(order, n, n+1), n+1+rng.IntN(10), n)
+			}
+		}
+		live, replay := reordered(packets, order)
+		if !slices.EqualFunc(live, packets, bytes.Equal) || !slices.EqualFunc(replay, packets, bytes.Equal) {
+			t.Errorf("seed %d: the speech was changed", seed)
+		}
+	}
+}
+
+// A stream has a tone, and then the start of a faint one that was encoded after silence. The frames arrive in an order in which silence
+// precedes that start, but listeners and the replay restore their order.
+func TestStreamThatIsReordered(t *testing.T) {
+	for seed := range uint64(60) {
+		rng := rand.New(rand.NewPCG(seed, 8))
+		hertz, pause := 300+3000*rng.Float64(), slices.Repeat([][]byte{opus.Silence()}, 20)
+		onset := encode(celt, slices.Concat(make([]float32, 5*opus.FrameSamples), tone(hertz, .01+.1*rng.Float64(), 1)[:15*opus.FrameSamples]))[5:]
+		loud := encode(celt, tone(hertz, .1, 1))[:1+rng.IntN(4)]
+		packets, joint := slices.Concat(pause, loud, onset), len(pause)+len(loud)
+		order := inOrder(packets)
+		if seed%2 == 0 { // a frame of the pause arrives just before the start
+			order = slices.Insert(slices.Delete(order, 15, 16), joint-1, 15)
+		} else { // the tone arrives after the start, or after the frame that precedes it
+			late := slices.Clone(order[len(pause):joint])
+			if rng.IntN(2) == 0 {
+				packets, order = slices.Insert(packets, joint, []byte{loud[0][0] &^ 3}), append(order, len(order))
+			}
+			order = slices.Insert(slices.Delete(order, len(pause), joint), len(pause)+1+rng.IntN(2)*rng.IntN(10), late...)
+		}
+
+		live, replay := reordered(packets, order)
+		for name, played := range map[string][][]byte{"live": live, "replay": replay} {
+			if got := ceilingtest.Loudest(decode(played)); !got.Within(ceilingtest.Ceiling) {
+				t.Errorf("seed %d, %s, order %v: %v", seed, name, order[10:], got)
+			}
+		}
+	}
+}

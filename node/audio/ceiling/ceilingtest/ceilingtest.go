@@ -69,6 +69,23 @@ func Encode(config opus.EncoderConfig, audio []float32) (packets [][]byte, err e
 	return packets, nil
 }
 
+// Decode returns the interleaved stereo audio of packets that have one frame each. An empty packet is a lost one.
+func Decode(packets [][]byte) ([]float32, error) {
+	decoder, err := opus.NewStereoDecoder()
+	audio := make([]float32, 2*opus.FrameSamples*len(packets))
+	for n := 0; n < len(packets) && err == nil; n++ {
+		switch samples := audio[2*opus.FrameSamples*n:][:2*opus.FrameSamples]; {
+		case len(packets[n]) > 0:
+			_, err = decoder.Decode(packets[n], samples)
+		case n+1 < len(packets) && len(packets[n+1]) > 0:
+			_, err = decoder.DecodeLost(packets[n+1], samples)
+		default:
+			_, err = decoder.Conceal(samples)
+		}
+	}
+	return audio, err
+}
+
 // Voices is the number of different recordings that Speech returns.
 const Voices = len(recordings)
 

@@ -1,0 +1,51 @@
+package ceiling
+
+import "rotunda"
+
+// spliceFrames is the number of frames after which a decoder no longer depends on what it played before them. See onset.go.
+const spliceFrames = 8
+
+// A splice measures frames again, where the Meter that set their Loudness had not decoded the same earlier packets as the listeners.
+// That is the case when a speaker's session changes, and at the first stereo packet, for which the Meter replaces its decoder.
+type splice struct {
+	remaining int    // frames with audio
+	meter     *Meter // has decoded the packets that were played; nil unless frames remain
+	stereo    bool   // the session has sent a stereo packet
+}
+
+// Splice tells the limiter that the next frames come from another session of the speaker.
+func (l *Limiter) Splice() {
+	if s := l.state; s != nil {
+		s.splice.remaining, s.splice.stereo = spliceFrames, false
+	}
+}
+
+// splicedPower returns the power of the newest frame in the listeners' decoders. It returns 0 if f.Loudness is reliable, and
+// during limiting, which measures its own output.
+func (s *limiterState) splicedPower(f *rotunda.Frame) float64 {
+	c := &s.splice
+	if !c.stereo && isStereo(f.Payload) {
+		c.remaining, c.stereo = spliceFrames, true
+	}
+	if c.remaining == 0 || s.gain > 0 {
+		c.remaining, c.meter = 0, nil
+		return 0
+	}
+	if c.meter == nil {
+		var played [primeFrames][]byte
+		for i := range played {
+			played[i] = s.attenuator.before(primeFrames - i)
+		}
+		c.meter = primedMeter(f, played[:]...)
+	}
+	if !isDTX(f.Payload) {
+		c.remaining--
+	}
+	return powers[c.meter.loudness(f, f.Payload)]
+}
+
+// isDTX reports whether a packet has no audio. A decoder continues the previous frame instead, and keeps that frame's energy in its state.
+func isDTX(payload []byte) bool { return len(payload) <= 2 }
+
+// isStereo reports whether a packet has the stereo flag (RFC 6716 §3.1).
+func isStereo(payload []byte) bool { return len(payload) > 0 && payload[0]&4 != 0 }
