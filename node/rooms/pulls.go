@@ -70,13 +70,14 @@ func (p *pulled) close() {
 type speakerStream struct {
 	sink speakerSink
 
-	mu    sync.Mutex   // guards what follows
-	muted bool         // drop the frames of all sessions
-	now   time.Time    // arrival time of the current frame
-	as    desired.Pull // the session to which the frames are attributed
-	seam  egress.Switchover
-	next  desired.Pull // the next session, if its frames do not continue the old ones
-	old   *time.Timer  // timer of the subscription being replaced, or nil
+	mu      sync.Mutex   // guards what follows
+	muted   bool         // drop the frames of all sessions
+	now     time.Time    // arrival time of the current frame
+	as      desired.Pull // the session to which the frames are attributed
+	seam    egress.Switchover
+	limiter *ceiling.Limiter // of the joined stream
+	next    desired.Pull     // the next session, if its frames do not continue the old ones
+	old     *time.Timer      // timer of the subscription being replaced, or nil
 }
 
 func (ps *pulls) join(first desired.Pull) *speakerStream {
@@ -87,15 +88,15 @@ func (ps *pulls) join(first desired.Pull) *speakerStream {
 
 // start resets j to begin with the given session.
 func (ps *pulls) start(j *speakerStream, first desired.Pull) {
-	j.as, j.old = first, nil
+	j.as, j.old, j.limiter = first, nil, ps.ceiling.NewLimiter(first.SSRC, first.Language)
 	j.seam = egress.Switchover{
 		Pass: j,
 		Fresh: func() {
-			j.as = j.next
+			j.as, j.limiter = j.next, ps.ceiling.NewLimiter(first.SSRC, first.Language)
 			ps.sink.add(j.as)
 		},
 		Joined: func() {
-			if j.old != nil {
+			if j.limiter.Splice(); j.old != nil {
 				j.old.Reset(overtakenMax)
 			}
 		},
@@ -113,7 +114,11 @@ func (j *speakerStream) take(now time.Time, epoch rotunda.Epoch, f *rotunda.Fram
 }
 
 // WriteFrame receives the joined stream from j.seam. The caller holds j.mu.
-func (j *speakerStream) WriteFrame(f *rotunda.Frame) { j.sink.frame(j.now, &j.as, f) }
+func (j *speakerStream) WriteFrame(f *rotunda.Frame) {
+	if f = j.limiter.Limit(j.now, f); f != nil {
+		j.sink.frame(j.now, &j.as, f)
+	}
+}
 
 // audible reports whether frames pass.
 func (j *speakerStream) audible() bool {
@@ -194,13 +199,9 @@ func (ps *pulls) pull(w desired.Pull) *pulled {
 		p.voice = ps.join(w)
 	}
 	sink, voice, epoch := ps.sink, p.voice, w.Stream.Epoch // the closure stays within a cache line
-	limiter := ps.ceiling.NewLimiter(w.SSRC, w.Language)
 	sub, err := ps.mesh.Subscribe(w.Stream, w.Origin, func(f *rotunda.Frame) {
 		now := time.Now()
-		if sink.recordFrame(now, p, f); f.TooLate {
-			return
-		}
-		if f = limiter.Limit(now, f); f != nil {
+		if sink.recordFrame(now, p, f); !f.TooLate {
 			voice.take(now, epoch, f)
 		}
 	}, ps.options...)

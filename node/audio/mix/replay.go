@@ -54,8 +54,8 @@ func (r *Replay) Remove(ssrc rotunda.SSRC) { r.m.Remove(ssrc) }
 
 // Push adds a speaker's frame for a slot that has not been rendered. It ignores a second frame for the same slot.
 // A frame that is pushed a slot early can restore a lost predecessor, or show that it began a word.
-func (r *Replay) Push(slot int64, ssrc rotunda.SSRC, level uint8, payload []byte) {
-	s, in := r.m.classify(ssrc, &rotunda.Frame{Seq: rotunda.Seq(slot), Level: level, Payload: payload})
+func (r *Replay) Push(slot int64, ssrc rotunda.SSRC, level, loudness uint8, payload []byte) {
+	s, in := r.m.classify(ssrc, &rotunda.Frame{Seq: rotunda.Seq(slot), Level: level, Loudness: loudness, Payload: payload})
 	if s == nil {
 		return
 	}

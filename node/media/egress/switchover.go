@@ -30,7 +30,7 @@ const (
 // It is pure and not safe for concurrent use. Frame allocates nothing while one session is heard.
 type Switchover struct {
 	// Pass gets each frame of the one stream, and must not change it; Fresh is called before the first frame of a session that
-	// cannot be joined to what was heard before; Joined when a session's frames have taken the place of another's. They must
+	// cannot be joined to what was heard before; Joined before the first frame of any session that takes another's place. They must
 	// not call back. Joined may be nil.
 	Pass   rotunda.FrameWriter
 	Fresh  func()
@@ -74,8 +74,8 @@ type mark struct {
 
 type sample struct {
 	mark
-	level   uint8
-	payload []byte
+	level, loudness, recent uint8
+	payload                 []byte
 }
 
 // Expect says that the session of that epoch is to take the place of the present one. Where there is none, it is the first.
@@ -104,7 +104,7 @@ func (s *Switchover) Frame(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame)
 		if s.since.IsZero() {
 			s.since = now
 		}
-		s.wait = keep(s.wait, sample{mark{f.Seq, f.Timestamp, f.Origin, now}, f.Level, bytes.Clone(f.Payload)})
+		s.wait = keep(s.wait, sample{mark{f.Seq, f.Timestamp, f.Origin, now}, f.Level, f.Loudness, f.Recent, bytes.Clone(f.Payload)})
 		s.join(now)
 	case epoch == s.old.epoch && s.before(f, s.old): // overtaken
 		s.emit(f, s.old)
@@ -211,13 +211,14 @@ func (s *Switchover) turn(now time.Time, to source, i int, how resumption) {
 	if s.any {
 		s.from = max(s.from, s.newest.seq+1)
 	}
-	for _, h := range wait {
-		if f := s.unplayed(&rotunda.Frame{Seq: h.seq, Timestamp: h.ts, Origin: h.origin, Level: h.level, Payload: h.payload}); f != nil {
-			s.pass(now, f)
-		}
-	}
 	if s.Joined != nil {
 		s.Joined()
+	}
+	for _, h := range wait {
+		held := rotunda.Frame{Seq: h.seq, Timestamp: h.ts, Origin: h.origin, Level: h.level, Loudness: h.loudness, Recent: h.recent, Payload: h.payload}
+		if f := s.unplayed(&held); f != nil {
+			s.pass(now, f)
+		}
 	}
 }
 

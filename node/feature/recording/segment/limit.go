@@ -15,7 +15,9 @@ func limit(frames []trackPacket) []trackPacket {
 	}
 	type stream struct {
 		*ceiling.Limiter
-		ceiling.Meter // for uploaded packets
+		ceiling.Meter               // for uploaded packets
+		at            Ticks         // of the newest packet
+		epoch         rotunda.Epoch // of the first packet at that position, which is the one that is played
 	}
 	var group ceiling.Group
 	var f rotunda.Frame
@@ -26,6 +28,12 @@ func limit(frames []trackPacket) []trackPacket {
 		if s == nil {
 			s = &stream{Limiter: group.NewLimiter(key.ssrc, key.language)}
 			streams[key] = s
+		}
+		if p.at > s.at {
+			if p.Epoch != s.epoch {
+				s.Splice()
+			}
+			s.at, s.epoch = p.at, p.Epoch
 		}
 		f = rotunda.Frame{Seq: p.Seq, Timestamp: uint32(p.at), Level: p.Level, Loudness: p.Loudness, Payload: p.Payload}
 		if f.Loudness == ceiling.Unmeasured {

@@ -55,7 +55,7 @@ func (s Span) Mix(codecs mix.Codecs, out Sink) (err error) {
 				interprets[p.SSRC] = p.label != ""
 				replay.Add(p.SSRC, p.label != "")
 			}
-			replay.Push(p.at.slot(), p.SSRC, p.Level, p.Payload)
+			replay.Push(p.at.slot(), p.SSRC, p.Level, p.Loudness, p.Payload)
 			latest = p.at
 		}
 		replay.Render()
