@@ -2,11 +2,14 @@ package meshtest
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
 
+	"rotunda/control/eventlog"
+	"rotunda/control/room"
 	"rotunda/internal/wait"
 	"rotunda/node/admin"
 	"rotunda/node/drain"
@@ -121,4 +124,36 @@ func (s *story) remove(ctx context.Context, from, target *storyServer) error {
 		target.kill(false)
 	}
 	return err
+}
+
+// failedDuringRemoval reports whether a node was removed while it was unreachable, so that it could not hand over its recordings.
+func (s *story) failedDuringRemoval(at *storyServer) bool {
+	return at.removed.Load() && slices.ContainsFunc(s.faults, func(removal *fault) bool {
+		return removal.name == "rotunda remove" && slices.ContainsFunc(s.faults, func(f *fault) bool {
+			return f.cause&(unreachable|maintenance) == unreachable && slices.Contains(f.servers, at) && f.overlaps(removal.period)
+		})
+	})
+}
+
+// erasedPeriods returns the periods in which the only node that recorded the room was one that later failed during its removal.
+func (s *story) erasedPeriods() (periods []period) {
+	entries, _, err := s.Log().Read(context.Background(), s.room, eventlog.Position{}, 10_000)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	state, alone := room.New(s.room), false
+	for _, entry := range entries {
+		var e room.Event
+		if err := json.Unmarshal(entry.Data, &e); err != nil {
+			s.t.Fatal(err)
+		}
+		if state.Apply(e); alone {
+			periods[len(periods)-1].to = e.At
+		}
+		holders := slices.DeleteFunc(withRole(s.servers, false), func(at *storyServer) bool { return at.ID != state.Home && at.ID != state.Standby.Node })
+		if alone = len(holders) == 1 && s.failedDuringRemoval(holders[0]); alone {
+			periods = append(periods, period{e.At, e.At})
+		}
+	}
+	return periods
 }

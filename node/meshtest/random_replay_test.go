@@ -279,6 +279,7 @@ func (s *story) checkReplay() {
 	if x.Complete != (len(x.Gaps) == 0) && !x.Began.IsZero() {
 		s.t.Errorf("the replay has complete: %t and the gaps %v", x.Complete, x.Gaps)
 	}
+	erased := s.erasedPeriods()
 	for i, p := range s.speakers {
 		since, notUntil := s.consentOf(p)
 		var unnamed, needless, forbidden Numbers
@@ -289,7 +290,7 @@ func (s *story) checkReplay() {
 			case !tracks[i][frame+1] && s.isBeingMuted(p, at):
 			case !s.isNamed(x, at):
 				unnamed = append(unnamed, frame)
-			case !s.mayBeLost(at):
+			case !s.mayBeLost(at) && !s.isWithin(erased, at):
 				needless = append(needless, frame)
 			}
 		}
@@ -326,12 +327,21 @@ func (s *story) wantNone(p *storySpeaker, what string, frames Numbers, x replayI
 	}
 }
 
-// isNamed reports whether a gap of the replay covers a time. The gap may be in the time of a wrong clock.
+// isNamed reports whether a gap of the replay covers a time.
 func (s *story) isNamed(x replayIndex, at time.Time) bool {
+	var gaps []period
+	for _, gap := range x.Gaps {
+		gaps = append(gaps, period{gap.From, gap.Until})
+	}
+	return s.isWithin(gaps, at)
+}
+
+// isWithin reports whether a frame that was spoken at a time falls into one of the periods, which nodes have timed with their clocks.
+func (s *story) isWithin(periods []period, at time.Time) bool {
 	const delayMax = 500 * time.Millisecond // a node knows only when a frame arrived
 	for _, offset := range s.offsets() {
-		for _, gap := range x.Gaps {
-			if (period{gap.From.Add(-delayMax), gap.Until.Add(delayMax)}).contains(at.Add(offset).Round(0)) {
+		for _, p := range periods {
+			if (period{p.from.Add(-delayMax), p.to.Add(delayMax)}).contains(at.Add(offset).Round(0)) {
 				return true
 			}
 		}
