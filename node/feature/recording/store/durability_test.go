@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/room"
 	"rotunda/control/atomicfile"
 	"rotunda/node/feature/recording/segment"
 )
@@ -420,5 +421,33 @@ func TestRecorderNotesItsLosses(t *testing.T) {
 				t.Errorf("the losses %v outlast the withdrawals (%v)", held.Losses, err)
 			}
 		})
+	}
+}
+
+// A node restarts within 3 s, so only its state file says that the recorder has missed audio.
+func TestGapSurvivesTheLossOfTheState(t *testing.T) {
+	payload := tone(t, 450)
+	at := func(n int) time.Time { return time.UnixMicro(frames(n, n).From) }
+	for name, damage := range map[string]func(path string) error{
+		"intact":  func(string) error { return nil },
+		"deleted": os.Remove,
+		"corrupt": func(path string) error { return os.WriteFile(path, []byte("{"), 0o600) },
+	} {
+		m := newMesh(t, "a")
+		s := m.stores["a"]
+		s.talk(0, 100, payload)
+		s.recorders.interrupt(at(100), at(100))
+		for n := 170; n < 200; n++ {
+			s.Recorder(testRoom).Add(at(n), segment.Track{SSRC: 1, Epoch: 2}, &segment.Packet{Seq: rotunda.Seq(n - 169), Origin: at(n).UnixMicro(), Payload: payload})
+		}
+		s.recorders.write(at(200), true)
+		s.disk.saveLosses()
+		must(t, damage(filepath.Join(s.disk.dir(testRoom), stateName)))
+		m.logged.EndedAt, m.logged.Recoveries = at(200), []room.Recovery{{At: at(120), Since: at(0), Speakers: []rotunda.SSRC{1}, Dropped: true}}
+		m.open("a", s.cfg.Dir)
+		m.stores["a"].Compare(t.Context())
+		if gaps := gapsAt(t, m.stores["a"]); !slices.Equal(gaps, []Period{frames(100, 170)}) {
+			t.Errorf("with a state that is %s: gaps %v, want %v", name, gaps, frames(100, 170))
+		}
 	}
 }

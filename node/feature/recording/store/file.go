@@ -302,7 +302,7 @@ func (b *builder) buildFile(ctx context.Context, id rotunda.RoomID, room Room, l
 		if _, err := b.surveyor.review(ctx, id, room, v); err != nil {
 			return err
 		}
-		finder.holderLost = len(v.lost) > 0
+		finder.lossesUnknown = len(v.lost) > 0 || v.known.Rebuilt
 		gaps := finder.gaps(language, v.known.Losses)
 		// An unreachable holder usually has the audio of an interruption. It may never return, so damage is named at once.
 		if len(gaps) == 0 || v.incomplete() && (p.writer == nil || !slices.ContainsFunc(v.known.Losses, func(l loss) bool { return l.Kind == lost })) {

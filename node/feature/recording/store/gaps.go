@@ -204,11 +204,11 @@ type voice struct {
 
 // gapFinder finds the gaps of a recording while its segments are read. It is not safe for concurrent use.
 type gapFinder struct {
-	room       Room
-	holderLost bool // a holder was removed from the mesh before its audio was copied
-	runs       map[voice][]run
-	spans      map[voice][]run                  // the first and the last packet of each segment
-	unread     map[voice]map[int]segment.Source // by index in the sources
+	room          Room
+	lossesUnknown bool // a holder has lost its state file, or was removed from the mesh before its audio was copied
+	runs          map[voice][]run
+	spans         map[voice][]run                  // the first and the last packet of each segment
+	unread        map[voice]map[int]segment.Source // by index in the sources
 }
 
 // findGaps returns a gapFinder, and changes the sources so that it sees the packets that are read from them.
@@ -272,7 +272,7 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 		}
 	}
 	for v := range f.unread {
-		if f.holderLost && (v.language == "" || v.language == language) {
+		if f.lossesUnknown && (v.language == "" || v.language == language) {
 			for _, h := range f.holes(v) {
 				if h.isHandover() || h.unspanned && h.skipped() > skipMax {
 					all = append(all, h.Period)
@@ -299,6 +299,9 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 			}
 			for _, h := range f.holes(voice{ssrc: ssrc}) {
 				all = append(all, recoveryGap(r, since, h))
+				if at := r.At.UnixMicro(); f.lossesUnknown && r.Dropped && h.before.origin != 0 && h.contains(at) { // its recorder may have stopped
+					all = append(all, loss{Kind: interrupted, Period: Period{at - gapMin.Microseconds(), at}}.gapOf(h, f.room.EndedAt))
+				}
 			}
 		}
 	}

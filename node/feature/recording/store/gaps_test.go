@@ -123,7 +123,7 @@ func TestGapsOfARemovedHolder(t *testing.T) {
 	}
 	for lost, want := range map[bool][]Period{false: nil, true: {frames(11, 20), frames(21, 500)}} {
 		finder := findGaps(Room{}, []segment.Source{segmentOf(1, 10), segmentOf(20), segmentOf(500)})
-		finder.holderLost = lost
+		finder.lossesUnknown = lost
 		if got := periodsOf(finder.gaps("", nil)); !slices.Equal(got, want) {
 			t.Errorf("with a removed holder %t: gaps %v, want %v", lost, got, want)
 		}

@@ -71,9 +71,11 @@ type state struct {
 	Overflow bool `json:"overflow,omitempty"`
 	// Losses lists where this holder, or one that it has copied, may lack audio. Like segments, they follow the times in Withdrawn.
 	Losses []loss `json:"losses,omitempty"`
+	// Rebuilt is set if a holder's state file was deleted or damaged, so that Losses may be incomplete.
+	Rebuilt bool `json:"rebuilt,omitempty"`
 }
 
-// merge returns st with the withdrawals, the committed attachment, the overflow and the losses of other added.
+// merge returns st with the withdrawals, the committed attachment, the flags and the losses of other added.
 func (st state) merge(other state) state {
 	current := func(of, by state) []loss {
 		return slices.DeleteFunc(slices.Clone(of.Losses), func(l loss) bool { return of.Withdrawn[l.SSRC] < by.Withdrawn[l.SSRC] })
@@ -81,7 +83,7 @@ func (st state) merge(other state) state {
 	st.Losses = joinLosses(current(st, other), current(other, st))
 	st.Withdrawn, st.Renewed, st.Cutoffs = st.Withdrawn.latest(other.Withdrawn), st.Renewed.latest(other.Renewed), st.Cutoffs.latest(other.Cutoffs)
 	st.Attachment = max(st.Attachment, other.Attachment)
-	st.Overflow = st.Overflow || other.Overflow
+	st.Overflow, st.Rebuilt = st.Overflow || other.Overflow, st.Rebuilt || other.Rebuilt
 	return st
 }
 
@@ -157,11 +159,11 @@ func (d *disk) readStateFile(id rotunda.RoomID) (st state, err error) {
 	b, err := os.ReadFile(filepath.Join(d.dir(id), stateName))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		st.Legacy = expected
+		st.Legacy, st.Rebuilt = expected, expected && len(names(d.manifestDir(id), "")) > 0 // earlier versions wrote neither
 	case err != nil:
 		return st, err
 	case !sumMatches(b) || json.Unmarshal(b, &st) != nil:
-		st = state{Legacy: true} // the file is corrupt, so withdrawals are applied by the segments' start times
+		st = state{Legacy: true, Rebuilt: true} // the file is corrupt, so withdrawals are applied by the segments' start times
 	default:
 		return st, nil
 	}
