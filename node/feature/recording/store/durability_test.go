@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/room"
 	"rotunda/control/atomicfile"
+	"rotunda/control/room"
 	"rotunda/node/feature/recording/segment"
 )
 
