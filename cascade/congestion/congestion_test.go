@@ -240,3 +240,17 @@ func TestAllocate(t *testing.T) {
 		t.Errorf("%d ranks are kept after their streams have ended", len(d.byRank))
 	}
 }
+
+// The measured rate of a stream lags behind its start, and a link sends heartbeats whenever frames wait. A pace that only matched
+// that rate would keep the frames waiting for as long as the limit lasts.
+func TestOldLimitDoesNotDelayAQuietLink(t *testing.T) {
+	const frames, size = 50, 145 // of one stream, in a second
+	var d Demand
+	for range 5 {
+		d.Add(wire.RankOf(1, 0), size)
+	}
+	d.Tick(tick)
+	if a, want := d.Allocate(Limits{7500, math.Inf(1)}, 0, 0), float64(frames*(size+2*Overhead)); a.Pace < want {
+		t.Errorf("the pace is %.0f bytes a second, want at least %.0f", a.Pace, want)
+	}
+}

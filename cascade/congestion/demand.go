@@ -18,7 +18,7 @@ const (
 	// batchedCost is the number of bytes on the network for each byte of a frame, in datagrams of about 1,100 bytes.
 	batchedCost = 1 + Overhead/1100.
 	// guaranteed is the rate that streams get whatever the limit is, in bytes per second. It is enough for five, so that a wrong
-	// estimate never silences a quiet link.
+	// estimate never silences or delays a quiet link.
 	guaranteed = 32_000
 	// demandSpan is the time constant of the rates.
 	demandSpan = 500 * time.Millisecond
@@ -133,7 +133,7 @@ func (d *Demand) Allocate(l Limits, repair float64, previous wire.Rank) Allocati
 		}
 		used += c.rate * batchedCost
 	}
-	a.Pace = paceFactor * max(l.Total, used+partial)
+	a.Pace = paceFactor * max(l.Total, used+partial, guaranteed)
 	if a.Repair = max(l.Total-partial-used, 0); a.Starved {
 		a.Repair = 0
 	}
