@@ -21,7 +21,7 @@ const subscribeMax = time.Second
 // packets show whether audio is missing.
 type Recovery struct {
 	At       time.Time      `json:"at"`
-	Since    time.Time      `json:"since"`    // when recording had last started
+	Since    time.Time      `json:"since"`    // when recording had last started, or was suspended
 	Speakers []rotunda.SSRC `json:"speakers"` // those who were unmuted and had consented
 	// Republished is set if a microphone returned at the same node, or replaced a live one at another. Otherwise the room's home changed or restarted.
 	Republished bool `json:"republished,omitempty"`
@@ -84,7 +84,7 @@ func (s *State) trackRecoveries(e Event) {
 	if s.Recording.On && s.Phase == Live && s.Edges.Has(s.Home) && (e.Type == EventHomed || e.Type == EventEnded) {
 		s.trackEdgeHome(e.At)
 	}
-	if !s.Recording.On || s.Phase != Live || e.Type != EventHomed && e.Type != EventPublished && e.Type != EventGone {
+	if !s.Recording.On && !s.Recording.Suspended || s.Phase != Live || e.Type != EventHomed && e.Type != EventPublished && e.Type != EventGone {
 		return
 	}
 	r := Recovery{At: e.At, Since: s.Recording.Since, Republished: e.Type == EventPublished, Dropped: e.Type == EventGone}

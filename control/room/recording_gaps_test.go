@@ -35,6 +35,10 @@ func TestRecoveries(t *testing.T) {
 	if len(got) == 0 || !got[0].Dropped {
 		t.Errorf("after a reconnection at another node: %+v, want a dropped speaker", got)
 	}
+	got = after(t, append(start, "node record_suspend", "ada publish n2")...).state.Recording.Recoveries
+	if len(got) == 0 || !got[0].Dropped {
+		t.Errorf("after a reconnection during a suspension: %+v, want a dropped speaker", got)
+	}
 	suspensions := slices.Repeat([]string{"node record_suspend", "node record_resume"}, recoveriesMax+1)
 	first := after(t, slices.Concat(start, suspensions[:2])...).state.Recording.Recoveries[0]
 	got = after(t, slices.Concat(start, suspensions, []string{"node record_suspend", "ada end"})...).state.Recording.Recoveries

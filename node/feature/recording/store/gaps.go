@@ -289,6 +289,7 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 		if r.Suspended {
 			all = append(all, f.withDelayed(f.suspension(r)))
 		}
+		continued := !r.Unmixed && f.isSuspended(r.Since)
 		for _, ssrc := range r.Speakers {
 			if !f.room.Speakers[ssrc] {
 				continue
@@ -298,6 +299,9 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 				since = r.Since
 			}
 			for _, h := range f.holes(voice{ssrc: ssrc}) {
+				if continued && h.before.origin != 0 { // the loss may have begun before the suspension
+					all = append(all, recoveryGap(r, f.room.ConsentedAt[ssrc], h))
+				}
 				all = append(all, recoveryGap(r, since, h))
 				if at := r.At.UnixMicro(); f.lossesUnknown && r.Dropped && h.before.origin != 0 && h.contains(at) { // its recorder may have stopped
 					all = append(all, loss{Kind: interrupted, Period: Period{at - gapMin.Microseconds(), at}}.gapOf(h, f.room.EndedAt))
@@ -346,6 +350,11 @@ func (f *gapFinder) suspension(r room.Recovery) Period {
 		}
 	}
 	return p
+}
+
+// isSuspended reports whether a time is within a suspension, or at one of its ends.
+func (f *gapFinder) isSuspended(at time.Time) bool {
+	return slices.ContainsFunc(f.room.Recoveries, func(r room.Recovery) bool { return r.Suspended && !at.Before(r.Since) && !at.After(r.At) })
 }
 
 // withDelayed extends a suspension to the audio that was spoken before it, and may have arrived during it.

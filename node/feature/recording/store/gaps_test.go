@@ -52,6 +52,26 @@ func TestGaps(t *testing.T) {
 	}
 }
 
+// A speaker's node is cut off at frame 500, and recording is suspended at frame 1500. The speaker reconnects during that or after it.
+func TestGapThatPrecedesASuspension(t *testing.T) {
+	at := func(n int) time.Time { return time.UnixMicro(frames(n, n).From) }
+	source := func(epoch rotunda.Epoch, n int) segment.Source {
+		packets := []segment.Packet{{Seq: 1, Origin: at(n).UnixMicro()}}
+		return segment.Source{Track: segment.Track{SSRC: 1, Epoch: epoch}, Read: func() ([]segment.Packet, error) { return packets, nil }}
+	}
+	for since, back := range map[int]int{1500: 2000, 2500: 3000} {
+		r := Room{Speakers: map[rotunda.SSRC]bool{1: true}, Recoveries: []room.Recovery{
+			{At: at(back), Since: at(since), Speakers: []rotunda.SSRC{1}, Republished: true, Dropped: true},
+			{At: at(2500), Since: at(1500), Suspended: true},
+		}}
+		end := max(back, 2500) + 1
+		got := periodsOf(findGaps(r, []segment.Source{source(1, 499), source(2, end)}).gaps("", nil))
+		if want := frames(500, end); !slices.Equal(got, []Period{want}) {
+			t.Errorf("with a reconnection at frame %d: gaps %v, want %v", back, got, want)
+		}
+	}
+}
+
 // frames returns the period of the frames from first up to end, counted from the start of the room.
 func frames(first, end int) Period {
 	return Period{began.UnixMicro() + int64(first)*frameMicros, began.UnixMicro() + int64(end)*frameMicros}
