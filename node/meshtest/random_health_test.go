@@ -147,8 +147,8 @@ func (s *story) cannotRecord() bool {
 // checkUsers checks that listeners hear the host unless nodes are unreachable, and that a node names a problem if they do not.
 func (s *story) checkUsers(found []finding) {
 	now := time.Now()
-	if len(found) > 0 {
-		s.namedAt = now
+	for _, f := range found {
+		s.namedAt, f.node.namedAt = now, now
 	}
 	_, excused := s.disturbed(period{now.Add(-rejoinMax), now}, unreachable)
 	for _, at := range s.members() {
@@ -163,10 +163,19 @@ func (s *story) checkUsers(found []finding) {
 		if !excused && silent > rejoinMax {
 			s.t.Errorf("%s: the listener on %s has not heard the host for %v; health: %v", clock(now), at.ID, silent, found)
 		}
-		if harmed := silent >= harmMax || running && s.failingFor(at.ID) >= harmMax; harmed && now.Sub(s.namedAt) > rejoinMax && len(s.members()) > 1 {
+		harmed := silent >= harmMax && !s.hasJustLostEdge() || running && s.failingFor(at.ID) >= harmMax
+		if harmed && now.Sub(s.namedAt) > rejoinMax && len(s.members()) > 1 {
 			s.t.Errorf("%s: users on %s are harmed (no audio for %v), and no node names a problem", clock(now), at.ID, silent)
 		}
 	}
+}
+
+// hasJustLostEdge reports whether an edge that had named a problem has been stopped within harmMax. That ends its findings, and
+// starts a new outage, in which its users move to other nodes.
+func (s *story) hasJustLostEdge() bool {
+	return slices.ContainsFunc(s.servers, func(at *storyServer) bool {
+		return at.edge && !at.Node().Running() && time.Since(at.namedAt) < harmMax
+	})
 }
 
 // failingFor returns how long all of the host's edits at a running node have failed. An old failure says nothing about the present.

@@ -42,6 +42,7 @@ type storyServer struct {
 	leaving context.Context // ends when the operator begins to remove it; clients then move
 	leave   context.CancelFunc
 	removed atomic.Bool
+	namedAt time.Time // when its health last named a problem; guarded by history.mu
 
 	mu      sync.Mutex         // guards what follows
 	stop    context.CancelFunc // ends the current process
