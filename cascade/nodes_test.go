@@ -79,6 +79,20 @@ func TestClosedPort(t *testing.T) {
 		if got := w.nodes["us-1"].Unheard(); len(got) != 0 || len(h.now().count) == 0 {
 			t.Errorf("with its port open %v do not answer, %d frames came", got, len(h.now().count))
 		}
+
+		// The stream's attempts give the peer the longest hold-down, and the stream is no longer needed when the port opens.
+		firewall(true)
+		time.Sleep(90 * time.Second)
+		h.sub.Close()
+		time.Sleep(5 * time.Second)
+		if got := w.nodes["us-1"].Unheard(); len(got) != 1 {
+			t.Errorf("after the port has closed again, %v do not answer", got)
+		}
+		firewall(false)
+		time.Sleep(20 * time.Second)
+		if got := w.nodes["us-1"].Unheard(); len(got) != 0 {
+			t.Errorf("20 s after the port has opened, %v still do not answer", got)
+		}
 		s.end()
 	})
 }

@@ -21,6 +21,8 @@ const (
 	// crossingMax is how old a link may be for one from the other end to be taken for its twin, dialled at the same time; after
 	// it, who dials has a reason to, and the newer link stays.
 	crossingMax = 2 * dialMax
+	// recheckAfter is the pause between the dials that find out whether a peer is still unheard.
+	recheckAfter = 10 * time.Second
 )
 
 // peer is another node as far as links go. All fields are guarded by Mesh.mu. It has one link today; the table knows it as
@@ -37,6 +39,7 @@ type peer struct {
 	upAt     time.Time
 	downAt   time.Time
 	busyAt   time.Time
+	wantedAt time.Time // when a link was last needed, other than for a recheck
 	warm     time.Time // until then the link is kept, though it carries nothing
 	hold     time.Duration
 	avoid    time.Time // no relay until then
@@ -62,7 +65,17 @@ func (p *peer) failed() bool { return p.link == nil && p.avoid.After(p.downAt) }
 // requestLink makes the scheduler dial p, unless p has failed recently or this node is a busy edge. No stream waits for such a link.
 // The caller holds m.mu.
 func (m *Mesh) requestLink(p *peer, now time.Time) {
-	if p.link == nil && !p.dialling && !now.Before(p.avoid) && !m.busyEdge() {
+	if p.wantedAt = now; p.link == nil && !p.dialling && !now.Before(p.avoid) && !m.busyEdge() {
+		p.wanted = true
+		wait.Notify(m.wake)
+	}
+}
+
+// recheck dials an unheard peer again in spite of its hold-down, so that the warning ends soon after its cause. The warning also ends
+// when no link has been needed for a while. The caller holds m.mu.
+func (m *Mesh) recheck(p *peer, now time.Time) {
+	p.unheard = p.unheard && now.Sub(p.wantedAt) < retry.HoldMax
+	if p.unheard && !p.dialling && now.Sub(p.downAt) >= recheckAfter && m.lives(p.id) && !m.busyEdge() {
 		p.wanted = true
 		wait.Notify(m.wake)
 	}

@@ -176,9 +176,7 @@ func (m *Mesh) tidy(now time.Time) {
 	m.keepOverlay(now)
 	for id, p := range m.peers {
 		if p.link == nil {
-			if p.unheard && p.hold < retry.HoldMax && m.lives(id) { // a few more dials end the warning soon after its cause
-				m.requestLink(p, now)
-			}
+			m.recheck(p, now)
 			if !p.dialling && !p.wanted && now.After(p.avoid) && now.Sub(p.downAt) > retry.HoldMax {
 				delete(m.peers, id)
 			}

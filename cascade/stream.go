@@ -274,7 +274,8 @@ func (m *Mesh) do(actions []relay.Action) {
 		case relay.Replay:
 			m.replay(a)
 		case relay.Dial:
-			m.peer(a.Node).wanted = true
+			p := m.peer(a.Node)
+			p.wanted, p.wantedAt = true, time.Now()
 			wait.Notify(m.wake)
 		case relay.Replan:
 			m.rerank()
