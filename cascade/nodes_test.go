@@ -80,18 +80,18 @@ func TestClosedPort(t *testing.T) {
 			t.Errorf("with its port open %v do not answer, %d frames came", got, len(h.now().count))
 		}
 
-		// The stream's attempts give the peer the longest hold-down, and the stream is no longer needed when the port opens.
+		// No stream needs the link any more, and failed rechecks have lengthened the peer's hold-down when the port opens.
 		firewall(true)
-		time.Sleep(90 * time.Second)
-		h.sub.Close()
 		time.Sleep(5 * time.Second)
+		h.sub.Close()
+		time.Sleep(40 * time.Second)
 		if got := w.nodes["us-1"].Unheard(); len(got) != 1 {
 			t.Errorf("after the port has closed again, %v do not answer", got)
 		}
 		firewall(false)
-		time.Sleep(20 * time.Second)
+		time.Sleep(15 * time.Second)
 		if got := w.nodes["us-1"].Unheard(); len(got) != 0 {
-			t.Errorf("20 s after the port has opened, %v still do not answer", got)
+			t.Errorf("15 s after the port has opened, %v still do not answer", got)
 		}
 		s.end()
 	})
