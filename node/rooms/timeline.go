@@ -57,7 +57,7 @@ type recordingLead struct {
 // update reports whether the recorder must learn of the lead. active is set while this node records the room or has suspended that.
 // The first call without it still counts, because it follows the event that ends the recording.
 func (l *recordingLead) update(lead time.Duration, active bool) bool {
-	report := (active || l.active) && lead > time.Second && (lead-l.reported).Abs() > time.Second
+	report := (active || l.active) && (lead-l.reported).Abs() > time.Second
 	if l.active = active; report {
 		l.reported = lead
 	}

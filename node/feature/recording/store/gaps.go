@@ -320,7 +320,7 @@ func withLeads(logged []room.Recovery, losses []loss) []room.Recovery {
 		lead := time.Duration(l.Lead) * time.Microsecond
 		for i, r := range logged {
 			switch r.At = r.At.Add(lead); {
-			case l.Kind != ahead || r.Unmixed || r.At.Add(recoveryLead).UnixMicro() < l.From:
+			case l.Kind != ahead || r.Unmixed || r.At.Add(recoveryLead).UnixMicro() < l.From || l.hasEnded(r.At, losses):
 			case !r.Suspended:
 				all = append(all, r)
 			case r.At.After(all[i].At):
@@ -332,6 +332,13 @@ func withLeads(logged []room.Recovery, losses []loss) []room.Recovery {
 		}
 	}
 	return all
+}
+
+// hasEnded reports whether the lead of l had shrunk before a time on the room's timeline, because the clock was corrected.
+func (l loss) hasEnded(at time.Time, losses []loss) bool {
+	return slices.ContainsFunc(losses, func(next loss) bool {
+		return next.Kind == ahead && next.Lead < l.Lead && next.From > l.From && next.From < at.UnixMicro()
+	})
 }
 
 // suspension returns the period in which the recording was suspended. If the clock was set back meanwhile, the log's second event is

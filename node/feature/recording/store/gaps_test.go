@@ -72,6 +72,18 @@ func TestGapThatPrecedesASuspension(t *testing.T) {
 	}
 }
 
+// The log's clock is a minute behind from frame 100 to 500. Only a suspension that was logged in that time moves.
+func TestSuspensionAfterAClockIsCorrected(t *testing.T) {
+	at := func(n int) time.Time { return time.UnixMicro(frames(n, n).From) }
+	leads := []loss{{Kind: ahead, Period: frames(100, 101), Lead: time.Minute.Microseconds()}, {Kind: ahead, Period: frames(500, 501)}}
+	for logged, want := range map[int]time.Time{400 - 3000: at(400), 900: at(900)} {
+		got := withLeads([]room.Recovery{{Since: at(logged - 100), At: at(logged), Suspended: true}}, leads)
+		if len(got) != 1 || !got[0].At.Equal(want) || got[0].Since.After(want.Add(-2*time.Second)) {
+			t.Errorf("a suspension whose end was logged at frame %d becomes %+v, want it to end at %v", logged, got, want)
+		}
+	}
+}
+
 // frames returns the period of the frames from first up to end, counted from the start of the room.
 func frames(first, end int) Period {
 	return Period{began.UnixMicro() + int64(first)*frameMicros, began.UnixMicro() + int64(end)*frameMicros}

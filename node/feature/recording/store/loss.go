@@ -147,7 +147,7 @@ func (t *Recorder) watchStream(now time.Time, id labeledTrack, p *segment.Packet
 	t.lag, t.lagOf = lag, id.SSRC
 }
 
-// Ahead notes that a room's timeline leads the times in its log from at on, because a clock was set back.
+// Ahead notes that a room's timeline leads the times in its log from at on, because a clock was set back. A smaller lead ends a larger one.
 func (s *Store) Ahead(id rotunda.RoomID, at time.Time, lead time.Duration) {
 	s.disk.noteLoss(id, loss{Kind: ahead, Period: Period{at.UnixMicro(), at.UnixMicro() + frameMicros}, Lead: lead.Microseconds()})
 }
