@@ -71,11 +71,14 @@ func (m *Mesh) requestLink(p *peer, now time.Time) {
 	}
 }
 
-// recheck dials an unheard peer again in spite of its hold-down, so that the warning ends soon after its cause. The warning also ends
-// when no link has been needed for a while. The caller holds m.mu.
+// recheck redials an unresponsive peer despite its hold-down, so that Unheard stops listing it soon after it recovers. Unheard also
+// stops listing a peer to which no link has been needed for retry.HoldMax. The caller holds m.mu.
 func (m *Mesh) recheck(p *peer, now time.Time) {
+	if p.dialling { // its failure would raise the warning again
+		return
+	}
 	p.unheard = p.unheard && now.Sub(p.wantedAt) < retry.HoldMax
-	if p.unheard && !p.dialling && now.Sub(p.downAt) >= recheckAfter && m.lives(p.id) && !m.busyEdge() {
+	if p.unheard && now.Sub(p.downAt) >= recheckAfter && m.lives(p.id) && !m.busyEdge() {
 		p.wanted = true
 		wait.Notify(m.wake)
 	}

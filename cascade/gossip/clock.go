@@ -19,7 +19,8 @@ func (g *Gossip) Correct(now time.Time) time.Time {
 
 func (g *Gossip) clockBase(now time.Time) clock.Base { return clock.BaseOf(now, now.Sub(g.started)) }
 
-// ClockSkew returns how far this node's clock is ahead of the other members' clocks, or 0 if none of them is alive.
+// ClockSkew returns how far this node's clock is ahead of the other members' clocks, or 0 if no live core node
+// has answered a ping since it was last down.
 func (g *Gossip) ClockSkew() time.Duration {
 	skew, _ := g.skew()
 	return skew
