@@ -117,17 +117,20 @@ func (m *Meter) Audio() (samples []float32, pitch int) {
 // Interrupt makes Audio return nil until the frames so far no longer affect the decoder.
 func (m *Meter) Interrupt() { m.decoded, m.settling = false, settleFrames }
 
-// primedMeter returns a stereo Meter that has decoded some packets.
-func primedMeter(f *rotunda.Frame, packets ...[]byte) *Meter {
-	m := new(Meter)
+// prime resets m, and decodes some packets in stereo. f supplies only the Origin for spot checks.
+func (m *Meter) prime(f *rotunda.Frame, packets ...[]byte) {
+	decoder, ok := m.decoder.(*opus.Decoder)
+	if *m = (Meter{samples: m.samples}); ok {
+		decoder.Reset()
+		m.decoder = decoder
+	}
 	_ = m.prepare(true) // measure tries again, and refuses the frame
 	for _, payload := range packets {
 		m.loudness(f, payload)
 	}
-	return m
 }
 
-// loudness decodes the next packet, and returns its rotunda.Frame.Loudness. f is the frame that is being measured.
+// loudness decodes the next packet, and returns its rotunda.Frame.Loudness. f supplies only the Origin for spot checks.
 func (m *Meter) loudness(f *rotunda.Frame, payload []byte) uint8 {
 	next := rotunda.Frame{Origin: f.Origin, Payload: payload}
 	m.measure(&next)

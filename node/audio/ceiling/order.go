@@ -10,10 +10,12 @@ import (
 // keptFrames is the number of packets that a Meter keeps. It covers the reordering that a session accepts for packets of 20 ms.
 const keptFrames = 64 + primeFrames
 
-// A listener plays a late frame in its place, or not at all. A Meter's own decoder skips it, and an order measures the first case.
+// An order keeps recent packets, so that a late frame can be measured in its place, where listeners play it. The Meter's own
+// decoder skips late frames. Each costs at most primeFrames+1+spliceFrames decoded packets.
 type order struct {
 	kept      []keptPacket // the newest packets with audio, by sequence number
-	meter     *Meter       // has decoded the kept packets up to the newest; nil unless frames remain
+	meter     *Meter       // has decoded the kept packets up to the newest, if frames remain
+	spare     *Meter       // measures the next late frame
 	remaining int          // frames with audio that the last late frame can still amplify
 }
 
@@ -44,14 +46,11 @@ func (o *order) keep(f *rotunda.Frame) {
 
 // measureAgain raises the loudness of the newest frame to what it is after a recent late frame.
 func (o *order) measureAgain(f *rotunda.Frame) {
-	if o.meter == nil {
+	if o.remaining == 0 {
 		return
 	}
 	if f.Loudness = max(f.Loudness, o.meter.loudness(f, f.Payload)); !isDTX(f.Payload) {
 		o.remaining--
-	}
-	if o.remaining == 0 {
-		o.meter = nil
 	}
 }
 
@@ -68,7 +67,11 @@ func (m *Meter) measureLate(f *rotunda.Frame) (power float64) {
 	for _, p := range o.kept[max(0, at-primeFrames):at] {
 		earlier = append(earlier, p.payload)
 	}
-	inOrder, late := primedMeter(f, earlier...), rotunda.Frame{Origin: f.Origin, Level: f.Level, Payload: f.Payload}
+	if o.spare == nil {
+		o.spare = new(Meter)
+	}
+	inOrder, late := o.spare, rotunda.Frame{Origin: f.Origin, Level: f.Level, Payload: f.Payload}
+	inOrder.prime(f, earlier...)
 	inOrder.suspect, inOrder.distrust = 1, m.distrust
 	power = inOrder.measure(&late)
 	m.suspect = max(m.suspect, inOrder.suspect)
@@ -78,7 +81,7 @@ func (m *Meter) measureLate(f *rotunda.Frame) (power float64) {
 		total += max(0, powers[inOrder.loudness(f, p.payload)]-max(loudPower, powers[p.loudness]))
 	}
 	if remaining := spliceFrames - len(later); remaining > 0 {
-		o.meter, o.remaining = inOrder, remaining
+		o.meter, o.spare, o.remaining = inOrder, o.meter, remaining
 	}
 	f.Level, f.Loudness = late.Level, max(late.Loudness, loudnessOf(total))
 	return power

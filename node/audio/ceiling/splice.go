@@ -2,10 +2,10 @@ package ceiling
 
 import "rotunda"
 
-// spliceFrames is the number of frames after which a decoder no longer depends on what it played before them. See onset.go.
+// spliceFrames is the number of frames for which earlier packets affect a decoder's output. See onset.go.
 const spliceFrames = 8
 
-// A splice measures frames again, where the Meter that set their Loudness had not decoded the same earlier packets as the listeners.
+// A splice measures frames again when the Meter and the listeners have decoded different earlier packets.
 // That is the case when a speaker's session changes, and at the first stereo packet, for which the Meter replaces its decoder.
 type splice struct {
 	remaining int    // frames with audio
@@ -13,7 +13,7 @@ type splice struct {
 	stereo    bool   // the session has sent a stereo packet
 }
 
-// Splice tells the limiter that the next frames come from another session of the speaker.
+// Splice marks the start of another session of the same speaker.
 func (l *Limiter) Splice() {
 	if s := l.state; s != nil {
 		s.splice.remaining, s.splice.stereo = spliceFrames, false
@@ -36,7 +36,8 @@ func (s *limiterState) splicedPower(f *rotunda.Frame) float64 {
 		for i := range played {
 			played[i] = s.attenuator.before(primeFrames - i)
 		}
-		c.meter = primedMeter(f, played[:]...)
+		c.meter = new(Meter)
+		c.meter.prime(f, played[:]...)
 	}
 	if !isDTX(f.Payload) {
 		c.remaining--
