@@ -29,6 +29,8 @@ type Recovery struct {
 	Dropped bool `json:"dropped,omitempty"`
 	// Suspended is set if recording was suspended from Since until At. Such an entry has no speakers.
 	Suspended bool `json:"suspended,omitempty"`
+	// Suspending is set if a suspension began at At. The speakers' audio may have stopped reaching the recorders before that.
+	Suspending bool `json:"suspending,omitempty"`
 	// Unmixed is set if a node played the speakers from Since until At, while no node that records received them.
 	Unmixed bool `json:"unmixed,omitempty"`
 }
@@ -84,10 +86,12 @@ func (s *State) trackRecoveries(e Event) {
 	if s.Recording.On && s.Phase == Live && s.Edges.Has(s.Home) && (e.Type == EventHomed || e.Type == EventEnded) {
 		s.trackEdgeHome(e.At)
 	}
-	if !s.Recording.On && !s.Recording.Suspended || s.Phase != Live || e.Type != EventHomed && e.Type != EventPublished && e.Type != EventGone {
+	suspending := s.Recording.On && e.Type == EventRecordingStopped && e.Reason == ReasonStorage
+	recovers := e.Type == EventHomed || e.Type == EventPublished || e.Type == EventGone
+	if !s.Recording.On && !s.Recording.Suspended || s.Phase != Live || !recovers && !suspending {
 		return
 	}
-	r := Recovery{At: e.At, Since: s.Recording.Since, Republished: e.Type == EventPublished, Dropped: e.Type == EventGone}
+	r := Recovery{At: e.At, Since: s.Recording.Since, Republished: e.Type == EventPublished, Dropped: e.Type == EventGone, Suspending: suspending}
 	r.Dropped = r.Dropped || e.Type == EventHomed && e.Node == s.Home // the home has restarted, or has lost its standby
 	for u, p := range s.stage {
 		affected := p.Live && (e.Type != EventGone || p.Node == e.Node)

@@ -36,11 +36,11 @@ func TestRecoveries(t *testing.T) {
 		t.Errorf("after a reconnection at another node: %+v, want a dropped speaker", got)
 	}
 	got = after(t, append(start, "node record_suspend", "ada publish n2")...).state.Recording.Recoveries
-	if len(got) == 0 || !got[0].Dropped {
-		t.Errorf("after a reconnection during a suspension: %+v, want a dropped speaker", got)
+	if len(got) < 2 || !got[0].Suspending || len(got[0].Speakers) != 1 || !got[1].Dropped {
+		t.Errorf("after a reconnection during a suspension: %+v, want its start and a dropped speaker", got)
 	}
 	suspensions := slices.Repeat([]string{"node record_suspend", "node record_resume"}, recoveriesMax+1)
-	first := after(t, slices.Concat(start, suspensions[:2])...).state.Recording.Recoveries[0]
+	first := after(t, slices.Concat(start, suspensions[:2])...).state.Recording.Recoveries[1]
 	got = after(t, slices.Concat(start, suspensions, []string{"node record_suspend", "ada end"})...).state.Recording.Recoveries
 	if len(got) != recoveriesMax || !got[0].Suspended || !got[0].Since.Equal(first.Since) {
 		t.Errorf("%d recoveries from %+v, want %d from %+v", len(got), got[0], recoveriesMax, first)

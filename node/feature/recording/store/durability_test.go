@@ -438,7 +438,8 @@ func TestGapSurvivesTheLossOfTheState(t *testing.T) {
 		s.talk(0, 100, payload)
 		s.recorders.interrupt(at(100), at(100))
 		for n := 170; n < 200; n++ {
-			s.Recorder(testRoom).Add(at(n), segment.Track{SSRC: 1, Epoch: 2}, &segment.Packet{Seq: rotunda.Seq(n - 169), Origin: at(n).UnixMicro(), Payload: payload})
+			p := &segment.Packet{Seq: rotunda.Seq(n - 169), Origin: at(n).UnixMicro(), Payload: payload}
+			s.Recorder(testRoom).Add(at(n), segment.Track{SSRC: 1, Epoch: 2}, p)
 		}
 		s.recorders.write(at(200), true)
 		s.disk.saveLosses()

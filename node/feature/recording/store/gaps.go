@@ -164,6 +164,12 @@ func recoveryGap(r room.Recovery, since time.Time, h hole) Period {
 	if r.Unmixed {
 		return Period{g.From, min(g.Until, at)}
 	}
+	if r.Suspending {
+		if h.before.origin == 0 || !h.contains(at) || at-g.From < gapMin.Microseconds() {
+			return Period{}
+		}
+		return Period{g.From, at}
+	}
 	if r.At.Before(r.Since) { // the clock was set back, so the recovery may explain any loss since the recording began
 		if explained := h.contains(since.UnixMicro()) || h.skipped() > gapFramesMin; explained && h.after.origin != 0 && g.Until-g.From > gapFramesMin*frameMicros {
 			return g
@@ -289,7 +295,6 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 		if r.Suspended {
 			all = append(all, f.withDelayed(f.suspension(r)))
 		}
-		continued := !r.Unmixed && f.isSuspended(r.Since)
 		for _, ssrc := range r.Speakers {
 			if !f.room.Speakers[ssrc] {
 				continue
@@ -299,9 +304,6 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 				since = r.Since
 			}
 			for _, h := range f.holes(voice{ssrc: ssrc}) {
-				if continued && h.before.origin != 0 { // the loss may have begun before the suspension
-					all = append(all, recoveryGap(r, f.room.ConsentedAt[ssrc], h))
-				}
 				all = append(all, recoveryGap(r, since, h))
 				if at := r.At.UnixMicro(); f.lossesUnknown && r.Dropped && h.before.origin != 0 && h.contains(at) { // its recorder may have stopped
 					all = append(all, loss{Kind: interrupted, Period: Period{at - gapMin.Microseconds(), at}}.gapOf(h, f.room.EndedAt))
@@ -334,7 +336,7 @@ func withLeads(logged []room.Recovery, losses []loss) []room.Recovery {
 	return all
 }
 
-// hasEnded reports whether the lead of l had shrunk before a time on the room's timeline, because the clock was corrected.
+// hasEnded reports whether a clock correction reduced l's lead before at, which is a time on the room's timeline.
 func (l loss) hasEnded(at time.Time, losses []loss) bool {
 	return slices.ContainsFunc(losses, func(next loss) bool {
 		return next.Kind == ahead && next.Lead < l.Lead && next.From > l.From && next.From < at.UnixMicro()
@@ -357,11 +359,6 @@ func (f *gapFinder) suspension(r room.Recovery) Period {
 		}
 	}
 	return p
-}
-
-// isSuspended reports whether a time is within a suspension, or at one of its ends.
-func (f *gapFinder) isSuspended(at time.Time) bool {
-	return slices.ContainsFunc(f.room.Recoveries, func(r room.Recovery) bool { return r.Suspended && !at.Before(r.Since) && !at.After(r.At) })
 }
 
 // withDelayed extends a suspension to the audio that was spoken before it, and may have arrived during it.

@@ -61,6 +61,7 @@ func TestGapThatPrecedesASuspension(t *testing.T) {
 	}
 	for since, back := range map[int]int{1500: 2000, 2500: 3000} {
 		r := Room{Speakers: map[rotunda.SSRC]bool{1: true}, Recoveries: []room.Recovery{
+			{At: at(1500), Since: at(0), Speakers: []rotunda.SSRC{1}, Suspending: true},
 			{At: at(back), Since: at(since), Speakers: []rotunda.SSRC{1}, Republished: true, Dropped: true},
 			{At: at(2500), Since: at(1500), Suspended: true},
 		}}
@@ -68,6 +69,11 @@ func TestGapThatPrecedesASuspension(t *testing.T) {
 		got := periodsOf(findGaps(r, []segment.Source{source(1, 499), source(2, end)}).gaps("", nil))
 		if want := frames(500, end); !slices.Equal(got, []Period{want}) {
 			t.Errorf("with a reconnection at frame %d: gaps %v, want %v", back, got, want)
+		}
+		r.Recoveries = r.Recoveries[1:]
+		got = periodsOf(findGaps(r, []segment.Source{source(1, 499), source(2, end)}).gaps("", nil))
+		if want := frames(1500, end); !slices.Equal(got, []Period{want}) {
+			t.Errorf("with a speaker who was muted when the suspension began: gaps %v, want %v", got, want)
 		}
 	}
 }

@@ -368,6 +368,9 @@ func (r *replicator) storeCopy(id rotunda.RoomID, known state, p segmentInfo, pa
 	if err != nil {
 		return err
 	}
+	if err := r.disk.writeState(id, held); err != nil { // after a restart, a manifest without a state file counts as damage
+		return err
+	}
 	for len(names(dir, p.name())) > 0 { // a local segment already has this name
 		p.Begun--
 	}

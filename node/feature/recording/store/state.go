@@ -159,7 +159,7 @@ func (d *disk) readStateFile(id rotunda.RoomID) (st state, err error) {
 	b, err := os.ReadFile(filepath.Join(d.dir(id), stateName))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		st.Legacy, st.Rebuilt = expected, expected && len(names(d.manifestDir(id), "")) > 0 // earlier versions wrote neither
+		st.Legacy, st.Rebuilt = expected, expected && len(names(d.manifestDir(id), "")) > 0 // old recordings have no manifest
 	case err != nil:
 		return st, err
 	case !sumMatches(b) || json.Unmarshal(b, &st) != nil:
