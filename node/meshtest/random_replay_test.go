@@ -116,6 +116,9 @@ func (s *story) decodeSessions() {
 			for i := 0; i+matchMin <= len(symbols); i++ { // only the middle of a match is certain; its ends may belong to other audio
 				run, r := symbols[i:i+matchMin], packets[packetOf(i+matchMin/2)]
 				consecutive := run[0].Number >= 0 && packetOf(i+matchMin-1)-packetOf(i) <= 2*matchMin
+				// The decoder joins the audio around a loss, where the tones before it may equal the missing ones.
+				skipped := rotunda.DurationOf(int32(packets[packetOf(i+matchMin-1)].Timestamp-packets[packetOf(i)].Timestamp)) - (run[matchMin-1].At - run[0].At)
+				consecutive = consecutive && skipped <= 3*rotunda.FrameDuration
 				for j, symbol := range run {
 					consecutive = consecutive && symbol.Number == run[0].Number+j
 				}

@@ -52,8 +52,10 @@ func (s *story) call(ctx context.Context, r request, by *User, at *storyServer, 
 func (s *story) retitle(ctx context.Context, r *rand.Rand) {
 	for i := 0; wait.Sleep(ctx, between(r, time.Second, 6*time.Second)); i++ {
 		title, from := fmt.Sprint("Title ", i), time.Now()
-		result := s.call(ctx, request{action: retitle, title: title}, s.host.User, s.anyServer(r), http.MethodPatch, "", map[string]string{"title": title})
-		if result != acknowledged && !s.isDisturbed(from, unreachable|logDown) {
+		at := s.anyServer(r)
+		result := s.call(ctx, request{action: retitle, title: title}, s.host.User, at, http.MethodPatch, "", map[string]string{"title": title})
+		left := at.isLeaving() && !at.Node().Running() // its removal has taken effect, although the command may have failed
+		if result != acknowledged && !left && !s.isDisturbed(from, unreachable|logDown) {
 			s.t.Errorf("%s: the host could not set %q, although the nodes and the log are reachable", clock(from), title)
 		}
 	}
