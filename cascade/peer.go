@@ -21,7 +21,7 @@ const (
 	// crossingMax is how old a link may be for one from the other end to be taken for its twin, dialled at the same time; after
 	// it, who dials has a reason to, and the newer link stays.
 	crossingMax = 2 * dialMax
-	// recheckAfter is the pause between the dials that find out whether a peer is still unheard.
+	// recheckAfter is the interval between attempts to redial an unresponsive peer.
 	recheckAfter = 10 * time.Second
 )
 
