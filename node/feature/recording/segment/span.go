@@ -50,6 +50,13 @@ type Source struct {
 	Read  func() ([]Packet, error)
 }
 
+// Fits reports whether a packet may be added to a segment, given its Origin and that of the segment's first packet. Readers select
+// segments by Begun, so they would miss any other packet. The margin allows for lowering Begun to make a file's name unique.
+func Fits(begun, origin int64) bool {
+	const margin = time.Second
+	return origin >= begun-originSkewMax && origin <= begun+(SegmentMax-margin).Microseconds()
+}
+
 // trackPacket is a packet together with the track that it belongs to.
 type trackPacket struct {
 	Track

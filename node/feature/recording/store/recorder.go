@@ -108,7 +108,7 @@ func (t *Recorder) add(now time.Time, id labeledTrack, p *segment.Packet) {
 		return
 	}
 	v := t.segments[id]
-	if v != nil && p.Origin-v.Begun > (segment.SegmentMax-time.Second).Microseconds() { // the clock was stepped forward
+	if v != nil && !segment.Fits(v.Begun, p.Origin) { // the clock was stepped forward, or the packet is from before such a step
 		t.closing, v = append(t.closing, v), nil
 	}
 	if v == nil {
