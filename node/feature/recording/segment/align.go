@@ -88,7 +88,7 @@ func (a *aligner) readAhead() (until int64) {
 		for _, s := range a.active {
 			until = min(until, s.queue[0].Origin+reorderMax.Microseconds())
 		}
-		if len(a.sources) == 0 || a.sources[0].Begun-originSkewMax > until+alignWindow.Microseconds() {
+		if len(a.sources) == 0 || a.sources[0].Begun-OriginSkewMax > until+alignWindow.Microseconds() {
 			return until
 		}
 		a.read(a.sources[0])

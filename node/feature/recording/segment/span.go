@@ -26,8 +26,8 @@ const (
 	// The packets in lookback before a span restore the mixer's state: steady noise, stereo, ducking and loudness.
 	// Those in lookahead after it distinguish an interpreter's pauses from mutes.
 	lookback, lookahead = 10 * time.Second, mix.DuckHold
-	// originSkewMax is how much earlier than a segment's first packet its other packets can be stamped, in microseconds.
-	originSkewMax = int64(2 * time.Second / time.Microsecond)
+	// OriginSkewMax is how much earlier than a segment's first packet its other packets can be stamped, in microseconds.
+	OriginSkewMax = int64(2 * time.Second / time.Microsecond)
 	// reorderMax is how long after the next packet in sequence a reordered packet can arrive. The speaker's node drops
 	// packets that arrive later.
 	reorderMax = 1500 * time.Millisecond
@@ -48,13 +48,6 @@ type Source struct {
 	Label Label
 	Begun int64 // Origin of its first packet, or a little earlier
 	Read  func() ([]Packet, error)
-}
-
-// Fits reports whether a packet may be added to a segment, given its Origin and that of the segment's first packet. Readers select
-// segments by Begun, so they would miss any other packet. The margin allows for lowering Begun to make a file's name unique.
-func Fits(begun, origin int64) bool {
-	const margin = time.Second
-	return origin >= begun-originSkewMax && origin <= begun+(SegmentMax-margin).Microseconds()
 }
 
 // trackPacket is a packet together with the track that it belongs to.
@@ -115,7 +108,7 @@ func (s *Spans) Next() (Span, bool) {
 			next = s.pending[0].Origin
 		}
 		if len(s.sources) > 0 {
-			next = min(next, s.sources[0].Begun-originSkewMax)
+			next = min(next, s.sources[0].Begun-OriginSkewMax)
 		}
 		if next >= microsMax || s.cell.Micros() >= microsMax {
 			return Span{}, false
@@ -127,7 +120,7 @@ func (s *Spans) Next() (Span, bool) {
 // read reads all sources that can have packets before until.
 func (s *Spans) read(until Ticks) {
 	before := len(s.pending)
-	for ; len(s.sources) > 0 && s.sources[0].Begun-originSkewMax < until.Micros(); s.sources = s.sources[1:] {
+	for ; len(s.sources) > 0 && s.sources[0].Begun-OriginSkewMax < until.Micros(); s.sources = s.sources[1:] {
 		source := s.sources[0]
 		packets, err := source.Read()
 		if err != nil {

@@ -90,7 +90,7 @@ func (t *Recorder) AddInterpretation(now time.Time, id segment.Track, language s
 		return
 	}
 	if label, ok := a.floor.Attribute(id.SSRC, language); ok {
-		t.add(now, labeledTrack{id, label}, p)
+		t.add(now, labeledTrack{Track: id, label: label}, p)
 		return
 	}
 	t.mu.Lock()

@@ -81,7 +81,7 @@ type speakerCoverage struct {
 	loudness           uint8 // of the uploaded packets
 }
 
-// backfill answers a request. The packets that it accepts become a segment of their own.
+// backfill answers a request. The packets that it accepts become segments of their own.
 func (t *Recorder) backfill(now time.Time, q backfillRequest) BackfillResponse {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -92,7 +92,7 @@ func (t *Recorder) backfill(now time.Time, q backfillRequest) BackfillResponse {
 	}
 	const frame = int64(rotunda.FrameDuration / time.Microsecond)
 	missing, last := c.missing(roomNow), int64(0)
-	v := &openSegment{segmentInfo: segmentInfo{Track: segment.Track{SSRC: q.SSRC, Epoch: segment.Backfill}}, since: now, last: now}
+	var v *openSegment
 	for _, p := range q.Packets {
 		// The numbers follow from the time, so that all recorders store identical packets.
 		slot := (p.At*1000 + frame/2) / frame
@@ -101,8 +101,9 @@ func (t *Recorder) backfill(now time.Time, q backfillRequest) BackfillResponse {
 		if err != nil || info.Ticks() != rotunda.FrameTicks || slot <= last || !slices.ContainsFunc(missing, func(m Period) bool { return m.contains(origin) }) {
 			continue
 		}
-		if last = slot; r.Stored == 0 {
-			v.Begun = origin
+		if last = slot; v == nil || !v.fits(origin) {
+			v = &openSegment{segmentInfo: segmentInfo{Track: segment.Track{SSRC: q.SSRC, Epoch: segment.Backfill}, Begun: origin}, since: now, last: now}
+			t.closing = append(t.closing, v)
 		}
 		v.block.Add(&segment.Packet{
 			Seq: rotunda.Seq(slot), Timestamp: uint32(slot) * rotunda.FrameTicks, Origin: origin, Level: p.Level, Loudness: c.loudness, Payload: p.Data,
@@ -110,9 +111,6 @@ func (t *Recorder) backfill(now time.Time, q backfillRequest) BackfillResponse {
 		v.newest = origin
 		c.upload(Period{origin, origin + frame})
 		r.Stored++
-	}
-	if r.Stored > 0 {
-		t.closing = append(t.closing, v)
 	}
 	r.Missing = c.missing(roomNow)
 	return r

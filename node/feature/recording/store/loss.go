@@ -137,6 +137,8 @@ func (t *Recorder) watchStream(now time.Time, id labeledTrack, p *segment.Packet
 	}
 	if !continues || p.Seq > before.seq {
 		t.newest[id.SSRC] = arrival{probedPacket{p.Origin, id.Epoch, p.Seq}, id.label.Language(), now}
+	} else if p.Origin < before.origin {
+		return // a late packet may have been stamped before a step of the clock
 	}
 	// Audio is misplaced if the clocks of two speakers' nodes disagree. The comparison also works if this node's clock is wrong.
 	roomNow := t.timeline(now).UnixMicro()
@@ -147,7 +149,8 @@ func (t *Recorder) watchStream(now time.Time, id labeledTrack, p *segment.Packet
 	t.lag, t.lagOf = lag, id.SSRC
 }
 
-// Ahead notes that a room's timeline leads the times in its log from at on, because a clock was set back. A smaller lead ends a larger one.
+// Ahead notes that a room's timeline leads the times in its log starting at the given time, because a clock was set back.
+// A later call replaces the lead.
 func (s *Store) Ahead(id rotunda.RoomID, at time.Time, lead time.Duration) {
 	s.disk.noteLoss(id, loss{Kind: ahead, Period: Period{at.UnixMicro(), at.UnixMicro() + frameMicros}, Lead: lead.Microseconds()})
 }

@@ -7,7 +7,6 @@ import (
 	"rotunda"
 	"rotunda/node/audio/mix"
 	"rotunda/node/feature/recording/segment"
-	"rotunda/node/media/ingest"
 )
 
 // program is a room's recorded program. Its frames depend only on the set of packets in tracks. Premixed spans save
@@ -49,7 +48,7 @@ func languages(all []segment.Source, room Room) []string {
 // plays reports whether a segment has a speaker's audio with all consents, and may lie between the trim points.
 func (r Room) plays(s segment.Source) bool {
 	begun := time.UnixMicro(s.Begun)
-	trimmed := begun.Add(segmentDuration+writeEvery+ingest.LateMax).Before(r.TrimStart) || !r.TrimEnd.IsZero() && begun.After(r.TrimEnd)
+	trimmed := begun.Add(segmentSpanMax).Before(r.TrimStart) || !r.TrimEnd.IsZero() && begun.After(r.TrimEnd)
 	return s.SSRC != premixSSRC && !trimmed && infoOf(s).consented(r.Speakers)
 }
 

@@ -14,11 +14,15 @@ import (
 	"rotunda"
 	"rotunda/internal/wait"
 	"rotunda/node/feature/recording/segment"
+	"rotunda/node/media/ingest"
 )
 
 const (
 	// A segment is closed after segmentDuration, or earlier if it receives no packet for segmentIdleTimeout.
 	segmentDuration, segmentIdleTimeout = time.Minute, 5 * time.Second
+	// segmentSpanMax is how much later than a segment's first packet its other packets can be stamped. A speaker who catches up
+	// after a stall needs all of it.
+	segmentSpanMax = segmentDuration + writeEvery + ingest.LateMax
 	// syncEvery is how often an open segment is synced. A power cut loses at most this much, plus writeEvery and the disk's delay.
 	syncEvery = 2 * time.Second
 	// waitingMax is how many bytes of one track may be buffered while the disk is slow. It holds a minute of audio at
@@ -72,6 +76,7 @@ type Recorder struct {
 type labeledTrack struct {
 	segment.Track
 	label segment.Label
+	late  bool // the segment holds packets that are too old for the track's current one, and is closed by the next write
 }
 
 // openSegment is a segment that is being written.
@@ -96,6 +101,12 @@ type openSegment struct {
 	synced    time.Time   // zero until the file and its directory entry are synced
 }
 
+// fits reports whether a packet with this Origin may join the segment. Readers select segments by Begun, so they would miss a packet
+// that is far from it.
+func (v *openSegment) fits(origin int64) bool {
+	return origin >= v.Begun-segment.OriginSkewMax && origin <= v.Begun+segmentSpanMax.Microseconds()
+}
+
 // Add records a copy of a floor speaker's packet that arrived at now.
 func (t *Recorder) Add(now time.Time, id segment.Track, p *segment.Packet) {
 	t.add(now, labeledTrack{Track: id}, p)
@@ -108,7 +119,11 @@ func (t *Recorder) add(now time.Time, id labeledTrack, p *segment.Packet) {
 		return
 	}
 	v := t.segments[id]
-	if v != nil && !segment.Fits(v.Begun, p.Origin) { // the clock was stepped forward, or the packet is from before such a step
+	if v != nil && p.Origin < v.Begun && !v.fits(p.Origin) { // v stays open, because it marks where a crash interrupts the track
+		id.late = true
+		v = t.segments[id]
+	}
+	if v != nil && !v.fits(p.Origin) { // usually the clock was stepped forward
 		t.closing, v = append(t.closing, v), nil
 	}
 	if v == nil {
@@ -181,7 +196,7 @@ func (t *Recorder) collect(now time.Time, over, overflows bool) (closing, open [
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id, v := range t.segments {
-		if over || t.failed != nil || now.Sub(v.since) >= duration || now.Sub(v.last) >= segmentIdleTimeout {
+		if over || id.late || t.failed != nil || now.Sub(v.since) >= duration || now.Sub(v.last) >= segmentIdleTimeout {
 			delete(t.segments, id)
 			t.closing = append(t.closing, v)
 		} else {

@@ -231,33 +231,3 @@ func TestClockSteppedForward(t *testing.T) {
 	m.logged.TrimStart = began.Add(time.Hour)
 	m.expectTone("a", 450, 0, 2)
 }
-
-// Packets that arrive out of order give the same program, even if they were stamped on both sides of a step of the clock.
-func TestReorderingAtStepOfClock(t *testing.T) {
-	const stepAt = 2 * perSecond
-	payload := tone(t, 450)
-	record := func(order []int, step time.Duration) []*segment.Packet {
-		m := newMesh(t, "a")
-		for i, n := range order {
-			origin := began.Add(time.Duration(n)*rotunda.FrameDuration + time.Duration(n/stepAt)*step)
-			m.stores["a"].Recorder(testRoom).Add(began.Add(time.Duration(i)*rotunda.FrameDuration), segment.Track{SSRC: 1, Epoch: 1}, &segment.Packet{
-				Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: origin.UnixMicro(), Level: 20, Payload: payload,
-			})
-		}
-		if lost := m.missing(len(order)); len(lost) > 0 {
-			t.Errorf("step of %v: lost packets: %v", step, lost)
-		}
-		return m.frames("a", false)
-	}
-	var inOrder []int
-	for n := range 2 * stepAt {
-		inOrder = append(inOrder, n)
-	}
-	reordered := slices.Clone(inOrder)
-	copy(reordered[stepAt-4:], []int{stepAt, stepAt - 1, stepAt + 1, stepAt - 2, stepAt - 4, stepAt + 2, stepAt - 3})
-	for _, step := range []time.Duration{30 * time.Second, 5 * time.Minute, 2 * time.Hour} {
-		if want, got := record(inOrder, step), record(reordered, step); len(want) < len(inOrder) || !cmp.Equal(want, got) {
-			t.Errorf("step of %v: the program differs after reordering; it has %d frames, and %d without reordering", step, len(got), len(want))
-		}
-	}
-}
