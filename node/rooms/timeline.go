@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"rotunda"
 	"rotunda/cascade"
 	meshclock "rotunda/cascade/clock"
 )
@@ -30,6 +31,31 @@ func (t *timeline) lead(meshNow time.Time, elapsed time.Duration) time.Duration 
 func (t *timeline) at(now time.Time) time.Time {
 	meshNow := t.mesh.Correct(now)
 	return meshNow.Round(0).Add(t.lead(meshNow, now.Sub(t.origin)))
+}
+
+// stepMin is the smallest forward step of a timeline that a stamper notices.
+const stepMin = 100 * time.Millisecond
+
+// stamper puts the frames of a microphone session on the timeline. A frame that is repaired after a forward step of the clock
+// gets a time from before the step, like its neighbors. Otherwise a recording would play it out of order.
+type stamper struct{ latest, beforeStep reading }
+
+// reading is a time on the local clock and on the timeline, with the highest sequence number up to then.
+type reading struct {
+	local, room time.Time
+	seq         rotunda.Seq
+}
+
+// stamp converts the local time at which a frame was spoken. arrival describes the frame's arrival.
+func (s *stamper) stamp(arrival reading, spoken time.Time) time.Time {
+	if arrival.room.Sub(s.latest.room)-arrival.local.Sub(s.latest.local) >= stepMin {
+		s.beforeStep = s.latest
+	}
+	s.latest = reading{arrival.local, arrival.room, max(arrival.seq, s.latest.seq)}
+	if arrival.seq < s.beforeStep.seq {
+		arrival = s.beforeStep
+	}
+	return arrival.room.Add(spoken.Sub(arrival.local))
 }
 
 // recordingStart holds the start time of a recording.

@@ -3,6 +3,8 @@ package rooms
 import (
 	"testing"
 	"time"
+
+	"rotunda"
 )
 
 // Recording starts two seconds after it was announced, even if the wall clock is stepped.
@@ -35,5 +37,27 @@ func TestRoomTimeAfterAStepBack(t *testing.T) {
 	r.timeline.lead(before, now.Sub(r.timeline.origin))
 	if got := r.timeline.at(now.Add(time.Second)).Sub(before); got != time.Second {
 		t.Errorf("one second after the step, the room's time has advanced by %v, want 1s", got)
+	}
+}
+
+// A frame that is repaired after a step of the clock is stamped between its neighbors.
+func TestRepairedFrameKeepsItsTime(t *testing.T) {
+	const step, firstAfterStep = time.Hour, 4
+	start := time.Now()
+	for _, order := range [][]rotunda.Seq{{1, 3, 4, 5, 2}, {1, 3, 2, 4, 5}, {1, 3, 5, 2, 4}} {
+		var s stamper
+		for i, seq := range order {
+			now, spoken := start.Add(time.Duration(i+2)*rotunda.FrameDuration), start.Add(time.Duration(seq)*rotunda.FrameDuration)
+			room, want := now.Round(0), spoken.Round(0)
+			if i >= 2 {
+				room = room.Add(step)
+			}
+			if seq >= firstAfterStep {
+				want = want.Add(step)
+			}
+			if got := s.stamp(reading{now, room, seq}, spoken); got.Sub(want).Abs() > time.Millisecond {
+				t.Errorf("order %v: frame %d is stamped %v after its time", order, seq, got.Sub(want))
+			}
+		}
 	}
 }
