@@ -20,8 +20,8 @@ import (
 const (
 	// A segment is closed after segmentDuration, or earlier if it receives no packet for segmentIdleTimeout.
 	segmentDuration, segmentIdleTimeout = time.Minute, 5 * time.Second
-	// segmentSpanMax is how much later than a segment's first packet its other packets can be stamped. A speaker who catches up
-	// after a stall needs all of it.
+	// segmentSpanMax is the longest time from the Origin of a segment's first packet to that of its last. It allows for a speaker
+	// who catches up after a stall.
 	segmentSpanMax = segmentDuration + writeEvery + ingest.LateMax
 	// syncEvery is how often an open segment is synced. A power cut loses at most this much, plus writeEvery and the disk's delay.
 	syncEvery = 2 * time.Second
