@@ -43,6 +43,8 @@ type ReportUnmixed struct {
 	User        rotunda.UserID
 	Node        rotunda.NodeID
 	From, Until time.Time
+	// Stopped is when recording was stopped, if the node knew of no later start. The report then applies only if there was one.
+	Stopped time.Time `json:",omitzero"`
 }
 
 // Name implements Command.
@@ -54,6 +56,16 @@ func (c ReportUnmixed) decide(d *draft) error {
 		return fmt.Errorf("node: %w: %v", ErrInvalid, err)
 	}
 	e := Event{Type: EventSettled, Reason: SettledUnmixed, Node: c.Node, SSRC: d.SSRC(c.User), From: c.From, Until: c.Until}
+	if r := &d.Recording; !c.Stopped.IsZero() {
+		switch {
+		case r.Since.Equal(c.Stopped):
+			return nil
+		case r.On && r.Since.After(e.From):
+			e.From = r.Since
+		case !r.On && r.Since.Before(e.Until):
+			e.Until = r.Since
+		}
+	}
 	if d.HasConsented(c.User) && d.lacksUnmixed(e) {
 		d.emit(e)
 	}

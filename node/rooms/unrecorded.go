@@ -22,9 +22,11 @@ const (
 
 // unrecordedSpeech tracks the speakers whom this node plays unmixed in a recorded room. Only the home and the standby record, so
 // only this node knows that the replay lacks what its listeners heard. While it has no log, it also tracks those without consent,
-// who may have given it at another node. It is guarded by server.mu.
+// who may have given it at another node. A suspended or stopped recording counts, because another node may resume it. It is guarded
+// by server.mu.
 type unrecordedSpeech struct {
 	since   map[rotunda.UserID]time.Time // on the room's timeline
+	stopped time.Time                    // see room.ReportUnmixed; it applies to all open periods
 	waiting int                          // reports
 	noLog   bool                         // the log was unavailable at the last update
 	lingers bool                         // listeners hear the speakers' own streams until the program arrives
@@ -37,29 +39,34 @@ func (r *server) trackUnmixed(view desired.Room) {
 		return
 	}
 	now, audible := r.timeline.at(time.Now()), map[rotunda.UserID]time.Time{}
+	recording, stopped := &r.state.Recording, time.Time{}
+	if !recording.On && !recording.Suspended {
+		stopped = recording.Since
+	}
 	for _, s := range view.Speakers {
 		_, open := u.since[s.User]
-		if (view.Unmixed || open && u.lingers || u.noLog && !r.state.HasConsented(s.User)) && view.Live && r.state.Recording.On && s.Node == r.cfg.Node && !s.Muted {
+		unrecorded := view.Unmixed || open && u.lingers || u.noLog && !r.state.HasConsented(s.User)
+		if unrecorded && view.Live && !recording.Since.IsZero() && s.Node == r.cfg.Node && !s.Muted {
 			audible[s.User] = now.Add(-ingest.LiveMax) // frames that a stall has delayed are played too
 		}
 	}
 	for user, since := range u.since {
-		if _, continues := audible[user]; continues || u.waiting >= unmixedReportsMax {
+		if _, continues := audible[user]; continues && stopped.Equal(u.stopped) || u.waiting >= unmixedReportsMax {
 			audible[user] = since
 		} else {
-			r.reportUnmixed(room.ReportUnmixed{User: user, Node: r.cfg.Node, From: since, Until: now})
+			r.reportUnmixed(room.ReportUnmixed{User: user, Node: r.cfg.Node, From: since, Until: now, Stopped: u.stopped})
 		}
 	}
-	u.since = audible
+	u.since, u.stopped = audible, stopped
 }
 
 // reportUnmixed writes a period to the log, as soon as that is available. The caller holds r.mu.
 func (r *server) reportUnmixed(report room.ReportUnmixed) {
 	r.unrecorded.waiting++
-	consented := r.state.HasConsented(report.User)
+	certain := r.state.HasConsented(report.User) && report.Stopped.IsZero()
 	r.cfg.Tasks.Start(func(ctx context.Context) {
 		defer r.Retain()()
-		for !consented && !r.cfg.Control.Available() && wait.Sleep(ctx, unmixedRetry) { // an offline decision would discard the report
+		for !certain && !r.cfg.Control.Available() && wait.Sleep(ctx, unmixedRetry) { // an offline decision would discard the report
 			continue
 		}
 		for {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -89,4 +90,56 @@ func TestSpeechAtANodeThatMissedTheConsentIsAGap(t *testing.T) {
 			t.Errorf("the gaps are %v, want one at %v", index.Gaps, spoken)
 		}
 	})
+}
+
+// Recording is suspended or stopped when a speaker's edge is cut off. If it resumes meanwhile, the replay names what the edge has played since.
+func TestSpeechAtAnEdgeThatMissedTheResumptionIsAGap(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"suspended", "stopped and started", "stopped"} {
+		meshtest.Scenario(t, name, func(t *testing.T) {
+			m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording}, "us-east")
+			core, edge := m.Nth(0), m.AddEdge("eu-west")
+			ada := core.Guest("ada")
+			room := ada.CreateRoom()
+			path := api.RoomPath(room, "/recording")
+			ada.Expect(http.StatusOK, "POST", path, "")
+			ada.At(edge).Speak(room, 440)
+			voice, heard := ada.AwaitSpeaker(room, ada).SSRC, core.Guest("bob").At(edge).Meter(room)
+			time.Sleep(5 * time.Second)
+
+			if name == "suspended" {
+				core.SetDisk(0, syscall.ENOSPC)
+			} else {
+				ada.Expect(http.StatusOK, "DELETE", path, "")
+			}
+			m.Await("the edge knows that nothing is recorded", func() bool { return !recordingOf(t, ada.At(edge), room).On })
+			heal := m.Partition(edge)
+			core.SetDisk(1<<39, nil)
+			time.Sleep(5 * time.Second)
+			if name == "stopped and started" {
+				ada.Expect(http.StatusOK, "POST", path, "")
+			}
+			m.Await("recording resumes", func() bool { return name == "stopped" || recordingOf(t, ada, room).On })
+			resumed, before := time.Now(), heard.Packets(voice)
+			m.Await("the edge plays its speaker", func() bool { return heard.Packets(voice) > before+250 })
+			spoken := time.Now()
+			heal()
+			time.Sleep(10 * time.Second)
+			ada.EndRoom(room)
+			var index struct{ Gaps []store.Gap }
+			if err := ada.Call(t.Context(), "GET", path, nil, &index); err != nil {
+				t.Fatal(err)
+			}
+			switch g := index.Gaps; {
+			case name == "stopped":
+				if len(g) > 0 {
+					t.Errorf("the gaps are %v, want none", g)
+				}
+			case len(g) != 1 || g[0].From.After(resumed) || g[0].Until.Before(spoken):
+				t.Errorf("the gaps are %v, want one that covers %v to %v", g, resumed, spoken)
+			case name != "suspended" && resumed.Sub(g[0].From) > time.Second:
+				t.Errorf("the gap begins at %v, before recording started at %v", g[0].From, resumed)
+			}
+		})
+	}
 }
