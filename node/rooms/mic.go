@@ -46,7 +46,7 @@ type mic struct {
 	backstage *cascade.Publication // the previous stream, for a few seconds after the room has gone live
 	now       time.Time            // when the gate was last called
 	last      time.Time            // when a packet was last forwarded
-	stamper   stamper
+	steps     stepFilter
 	gate      ingest.Gate
 	timer     *time.Timer    // calls gate.Tick; nil until a packet has to wait
 	meter     *ceiling.Meter // nil unless the gate is open and the loudness ceiling applies
@@ -126,7 +126,12 @@ func (m *mic) tick() {
 func (m *mic) Frame(f *rotunda.Frame, spoken time.Time) {
 	origin := spoken
 	if m.timeline != nil {
-		origin = m.stamper.stamp(reading{m.now, m.timeline.at(m.now), f.Seq}, spoken)
+		roomNow := m.timeline.at(m.now)
+		if !m.steps.admits(f.Seq, m.now, roomNow) {
+			m.Dropped(ingest.Late)
+			return
+		}
+		origin = roomNow.Add(spoken.Sub(m.now))
 	}
 	f.Origin, m.last = rotunda.Micros(origin), m.now
 	if m.meter != nil {

@@ -24,7 +24,7 @@ type Recorder interface {
 	Record(timeline func(time.Time) time.Time, s *room.State) FrameSink
 	// Observe follows each call of Record, once new frames no longer go to the previous FrameSink.
 	Observe(s *room.State)
-	// Ahead reports that the room's timeline leads the times in its log from at on, because a clock was set back.
+	// Ahead reports that the room's timeline leads the times in its log starting at the given time, because a clock was set back.
 	Ahead(id rotunda.RoomID, at time.Time, lead time.Duration)
 	// Stop ends the recording of a room, if there is one.
 	Stop(id rotunda.RoomID)

@@ -33,29 +33,23 @@ func (t *timeline) at(now time.Time) time.Time {
 	return meshNow.Round(0).Add(t.lead(meshNow, now.Sub(t.origin)))
 }
 
-// stepMin is the smallest forward step of a timeline that a stamper notices.
-const stepMin = 100 * time.Millisecond
+// stepMin is the smallest forward step of a timeline that can reorder a recording.
+const stepMin = 250 * time.Millisecond
 
-// stamper puts the frames of a microphone session on the timeline. A frame that is repaired after a forward step of the clock
-// gets a time from before the step, like its neighbors. Otherwise a recording would play it out of order.
-type stamper struct{ latest, beforeStep reading }
-
-// reading is a time on the local clock and on the timeline, with the highest sequence number up to then.
-type reading struct {
-	local, room time.Time
-	seq         rotunda.Seq
+// stepFilter detects the frames of a microphone session that are repaired after a forward step of the timeline, but belong before it.
+// Such a frame has no usable time. The new one puts it out of order in a recording, and the old one hides its delay from the consent check.
+type stepFilter struct {
+	local, room    time.Time   // the arrival of the last frame
+	newest, before rotunda.Seq // the highest number so far, and at the last step
 }
 
-// stamp converts the local time at which a frame was spoken. arrival describes the frame's arrival.
-func (s *stamper) stamp(arrival reading, spoken time.Time) time.Time {
-	if arrival.room.Sub(s.latest.room)-arrival.local.Sub(s.latest.local) >= stepMin {
-		s.beforeStep = s.latest
+// admits reports whether a frame may be forwarded. local and room are its arrival on the local clock and on the timeline.
+func (s *stepFilter) admits(seq rotunda.Seq, local, room time.Time) bool {
+	if room.Sub(s.room)-local.Sub(s.local) >= stepMin {
+		s.before = s.newest
 	}
-	s.latest = reading{arrival.local, arrival.room, max(arrival.seq, s.latest.seq)}
-	if arrival.seq < s.beforeStep.seq {
-		arrival = s.beforeStep
-	}
-	return arrival.room.Add(spoken.Sub(arrival.local))
+	s.local, s.room, s.newest = local, room, max(seq, s.newest)
+	return seq >= s.before
 }
 
 // recordingStart holds the start time of a recording.

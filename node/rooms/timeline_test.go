@@ -1,6 +1,7 @@
 package rooms
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -40,24 +41,29 @@ func TestRoomTimeAfterAStepBack(t *testing.T) {
 	}
 }
 
-// A frame that is repaired after a step of the clock is stamped between its neighbors.
-func TestRepairedFrameKeepsItsTime(t *testing.T) {
-	const step, firstAfterStep = time.Hour, 4
+// Only a repaired frame that precedes a forward step of the clock is dropped. The step follows the second arrival.
+func TestFrameRepairedAcrossAStep(t *testing.T) {
 	start := time.Now()
-	for _, order := range [][]rotunda.Seq{{1, 3, 4, 5, 2}, {1, 3, 2, 4, 5}, {1, 3, 5, 2, 4}} {
-		var s stamper
-		for i, seq := range order {
-			now, spoken := start.Add(time.Duration(i+2)*rotunda.FrameDuration), start.Add(time.Duration(seq)*rotunda.FrameDuration)
-			room, want := now.Round(0), spoken.Round(0)
-			if i >= 2 {
-				room = room.Add(step)
+	for _, c := range []struct {
+		step        time.Duration
+		order, want []rotunda.Seq
+	}{
+		{0, []rotunda.Seq{1, 3, 4, 2}, []rotunda.Seq{1, 3, 4, 2}},
+		{stepMin / 2, []rotunda.Seq{1, 3, 4, 2}, []rotunda.Seq{1, 3, 4, 2}},
+		{time.Hour, []rotunda.Seq{1, 3, 4, 2}, []rotunda.Seq{1, 3, 4}},
+		{time.Hour, []rotunda.Seq{1, 3, 2, 4}, []rotunda.Seq{1, 3, 4}},
+		{time.Hour, []rotunda.Seq{1, 3, 5, 2, 4}, []rotunda.Seq{1, 3, 5, 4}},
+	} {
+		var filter stepFilter
+		var got []rotunda.Seq
+		for i, seq := range c.order {
+			now := start.Add(time.Duration(i) * rotunda.FrameDuration)
+			if filter.admits(seq, now, now.Round(0).Add(time.Duration(min(1, i/2))*c.step)) {
+				got = append(got, seq)
 			}
-			if seq >= firstAfterStep {
-				want = want.Add(step)
-			}
-			if got := s.stamp(reading{now, room, seq}, spoken); got.Sub(want).Abs() > time.Millisecond {
-				t.Errorf("order %v: frame %d is stamped %v after its time", order, seq, got.Sub(want))
-			}
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("step of %v, order %v: admitted %v, want %v", c.step, c.order, got, c.want)
 		}
 	}
 }
