@@ -257,7 +257,8 @@ func (f *gapFinder) holes(v voice) []hole {
 		spanned := func(r run) bool {
 			return r.first.epoch == h.before.epoch && r.first.seq <= h.before.seq && r.last.seq >= h.after.seq
 		}
-		holes[i].unspanned = h.skipped() > 0 && !slices.ContainsFunc(f.spans[v], spanned)
+		pause := h.before.epoch == segment.Backfill && h.Until-h.From < holeMin.Microseconds() // uploads skip numbers during DTX
+		holes[i].unspanned = h.skipped() > 0 && !pause && !slices.ContainsFunc(f.spans[v], spanned)
 	}
 	return holes
 }

@@ -137,8 +137,6 @@ func (t *Recorder) watchStream(now time.Time, id labeledTrack, p *segment.Packet
 	}
 	if !continues || p.Seq > before.seq {
 		t.newest[id.SSRC] = arrival{probedPacket{p.Origin, id.Epoch, p.Seq}, id.label.Language(), now}
-	} else if p.Origin < before.origin {
-		return // a late packet may have been stamped before a step of the clock
 	}
 	// Audio is misplaced if the clocks of two speakers' nodes disagree. The comparison also works if this node's clock is wrong.
 	roomNow := t.timeline(now).UnixMicro()

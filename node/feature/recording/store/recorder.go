@@ -20,8 +20,8 @@ import (
 const (
 	// A segment is closed after segmentDuration, or earlier if it receives no packet for segmentIdleTimeout.
 	segmentDuration, segmentIdleTimeout = time.Minute, 5 * time.Second
-	// segmentSpanMax is the longest time from the Origin of a segment's first packet to that of its last. It allows for a speaker
-	// who catches up after a stall.
+	// segmentSpanMax is the longest time from the Origin of a segment's first packet to that of its last.
+	// It includes the delayed packets that follow a stall of the speaker's uplink.
 	segmentSpanMax = segmentDuration + writeEvery + ingest.LateMax
 	// syncEvery is how often an open segment is synced. A power cut loses at most this much, plus writeEvery and the disk's delay.
 	syncEvery = 2 * time.Second
@@ -76,16 +76,17 @@ type Recorder struct {
 type labeledTrack struct {
 	segment.Track
 	label segment.Label
-	late  bool // the segment holds packets that are too old for the track's current one, and is closed by the next write
+	late  bool // holds the packets that are too old for the track's current segment; the next write closes it
 }
 
 // openSegment is a segment that is being written.
 type openSegment struct {
 	segmentInfo
-	block  segment.Block // packets since the last write
-	since  time.Time
-	last   time.Time // arrival of the last packet
-	newest int64     // the latest Origin
+	block   segment.Block // packets since the last write
+	since   time.Time
+	last    time.Time // arrival of the last packet
+	newest  int64     // the latest Origin
+	backlog int       // bytes that the track has added to earlier segments since the last write
 
 	// The recorder's writing mutex guards the rest.
 	blocks    []segment.Block // not encrypted yet
@@ -123,19 +124,19 @@ func (t *Recorder) add(now time.Time, id labeledTrack, p *segment.Packet) {
 		id.late = true
 		v = t.segments[id]
 	}
-	if v != nil && !v.fits(p.Origin) { // usually the clock was stepped forward
-		t.closing, v = append(t.closing, v), nil
-	}
-	if v == nil {
-		v = &openSegment{segmentInfo: segmentInfo{Track: id.Track, Label: id.label, Begun: p.Origin}, since: now}
-		t.segments[id] = v
+	if v == nil || !v.fits(p.Origin) {
+		next := &openSegment{segmentInfo: segmentInfo{Track: id.Track, Label: id.label, Begun: p.Origin}, since: now}
+		if v != nil { // the clock was stepped forward, or the disk has stalled
+			t.closing, next.backlog = append(t.closing, v), v.backlog+v.block.Size()
+		}
+		v, t.segments[id] = next, next
 	}
 	v.block.Add(p)
 	if c := t.coverage[id.SSRC]; c != nil {
 		c.arrive(probedPacket{p.Origin, id.Epoch, p.Seq})
 	}
 	v.last, v.newest, t.origin, t.arrived = now, max(v.newest, p.Origin), p.Origin, now
-	if v.block.Size() > waitingMax {
+	if v.backlog+v.block.Size() > waitingMax {
 		t.failed = errSlow
 	}
 }
@@ -205,7 +206,7 @@ func (t *Recorder) collect(now time.Time, over, overflows bool) (closing, open [
 	}
 	for _, v := range slices.Concat(t.closing, open) {
 		if v.block.Size() > 0 {
-			v.blocks, v.block = append(v.blocks, v.block), segment.Block{}
+			v.blocks, v.block, v.backlog = append(v.blocks, v.block), segment.Block{}, 0
 		}
 	}
 	return slices.Clone(t.closing), open

@@ -100,8 +100,8 @@ func TestSpeakerAfterStepOfClock(t *testing.T) {
 	}
 }
 
-// A speaker is listed if the recording is trimmed to the end of an upload that covers several minutes.
-func TestSpeakerAtEndOfLongUpload(t *testing.T) {
+// An upload covers several minutes of DTX. It has no gaps, and its speaker is listed if the recording is trimmed to its end.
+func TestLongUpload(t *testing.T) {
 	const length = 170 * time.Second
 	s := newSteppedSpeaker(t, 0)
 	r, covered := s.stores["a"].Recorder(testRoom), new(speakerCoverage)
@@ -109,16 +109,32 @@ func TestSpeakerAtEndOfLongUpload(t *testing.T) {
 	r.timeline, r.coverage[1] = func(now time.Time) time.Time { return now }, covered
 	s.send(0)
 	q := backfillRequest{SSRC: 1}
-	for at := time.Second; at < length; at += time.Second {
+	for at := 400 * time.Millisecond; at < length; at += 400 * time.Millisecond {
 		q.Packets = append(q.Packets, UploadedPacket{At: began.Add(at).UnixMilli(), Level: 20, Data: s.payload})
 	}
 	s.now = began.Add(length + 5*time.Second)
 	if stored := r.backfill(s.now, q).Stored; stored != len(q.Packets) {
 		t.Fatalf("stored %d of %d packets", stored, len(q.Packets))
 	}
-	s.segments()
+	finder := findGaps(Room{}, s.segments())
+	if finder.lossesUnknown = true; len(finder.gaps("", nil)) > 0 {
+		t.Errorf("after the loss of a state file, the gaps are %v, want none", finder.gaps("", nil))
+	}
 	s.logged.TrimStart = began.Add(length - 5*time.Second)
 	if speakers, err := s.stores["a"].Speakers(t.Context(), testRoom); err != nil || len(speakers) != 1 {
 		t.Errorf("got the speakers %v and the error %v, want one speaker", speakers, err)
+	}
+}
+
+// A disk that accepts no writes fails the recording after waitingMax bytes, even if they fill several segments.
+func TestStalledDiskAtALowBitrate(t *testing.T) {
+	s := newSteppedSpeaker(t, 0)
+	s.payload = s.payload[:20]
+	r, packets := s.stores["a"].Recorder(testRoom), 0
+	for ; !r.troubled() && packets*len(s.payload) <= waitingMax; packets++ {
+		s.send(packets)
+	}
+	if !r.troubled() || packets*len(s.payload) < waitingMax/2 {
+		t.Errorf("after %d packets of %d bytes, the recording has the error %v", packets, len(s.payload), r.failed)
 	}
 }
