@@ -113,7 +113,7 @@ func TestSpeechAtAnEdgeThatMissedTheResumptionIsAGap(t *testing.T) {
 				ada.Expect(http.StatusOK, "DELETE", path, "")
 			}
 			m.Await("the edge knows that nothing is recorded", func() bool { return !recordingOf(t, ada.At(edge), room).On })
-			heal := m.Partition(edge)
+			heal := m.LoseFrom(core, []*meshtest.Node{edge}, 1) // the core still hears the edge, so the log records no failure
 			core.SetDisk(1<<39, nil)
 			time.Sleep(5 * time.Second)
 			if name == "stopped and started" {
@@ -123,6 +123,7 @@ func TestSpeechAtAnEdgeThatMissedTheResumptionIsAGap(t *testing.T) {
 			resumed, before := time.Now(), heard.Packets(voice)
 			m.Await("the edge plays its speaker", func() bool { return heard.Packets(voice) > before+250 })
 			spoken := time.Now()
+			time.Sleep(2 * time.Second) // the recorder receives the most recent frames when the link returns
 			heal()
 			time.Sleep(10 * time.Second)
 			ada.EndRoom(room)
