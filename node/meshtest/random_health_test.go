@@ -123,10 +123,13 @@ func (s *story) observeUntil(done <-chan struct{}) {
 		}
 		found := s.findings()
 		s.history.mu.Lock()
-		s.checkUsers(found)
+		silenced, hostAt := s.checkUsers(found), s.hostAt
 		s.checkCauses(found)
 		unrecorded := s.cannotRecord()
 		s.history.mu.Unlock()
+		if len(silenced) > 0 && !s.isListedAsDead(hostAt) {
+			s.t.Errorf("%s: users on %v have heard no audio for %v, and no node names a problem", clock(time.Now()), silenced, harmMax)
+		}
 		if !unrecorded {
 			continue
 		}
@@ -144,8 +147,9 @@ func (s *story) cannotRecord() bool {
 	})
 }
 
-// checkUsers checks that listeners hear the host unless nodes are unreachable, and that a node names a problem if they do not.
-func (s *story) checkUsers(found []finding) {
+// checkUsers checks that listeners hear the host unless nodes are unreachable, and that a node names a problem if commands fail.
+// It returns the nodes whose listeners have not heard the host for harmMax, if no node names a problem.
+func (s *story) checkUsers(found []finding) (silenced []rotunda.NodeID) {
 	now := time.Now()
 	for _, f := range found {
 		s.namedAt, f.node.namedAt = now, now
@@ -163,11 +167,25 @@ func (s *story) checkUsers(found []finding) {
 		if !excused && silent > rejoinMax {
 			s.t.Errorf("%s: the listener on %s has not heard the host for %v; health: %v", clock(now), at.ID, silent, found)
 		}
-		harmed := silent >= harmMax && !s.hasJustLostEdge() || running && s.failingFor(at.ID) >= harmMax
-		if harmed && now.Sub(s.namedAt) > rejoinMax && len(s.members()) > 1 {
-			s.t.Errorf("%s: users on %s are harmed (no audio for %v), and no node names a problem", clock(now), at.ID, silent)
+		switch {
+		case now.Sub(s.namedAt) <= rejoinMax || len(s.members()) == 1:
+		case running && s.failingFor(at.ID) >= harmMax:
+			s.t.Errorf("%s: commands on %s have failed for %v, and no node names a problem", clock(now), at.ID, harmMax)
+		case silent >= harmMax && !s.hasJustLostEdge():
+			silenced = append(silenced, at.ID)
 		}
 	}
+	return silenced
+}
+
+// isListedAsDead reports whether `rotunda members` shows a node as dead. The health of the other nodes does not list a missing node.
+func (s *story) isListedAsDead(node rotunda.NodeID) bool {
+	return slices.ContainsFunc(withRole(s.members(), false), func(at *storyServer) bool {
+		ctx, cancel := context.WithTimeout(s.t.Context(), 300*time.Millisecond)
+		defer cancel()
+		members, _ := admin.Members.Call(ctx, at.Node().Admin(), admin.None{}) // a node that does not answer lists nothing
+		return slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID == node && m.State == rotunda.Dead })
+	})
 }
 
 // hasJustLostEdge reports whether an edge that had named a problem has been stopped within harmMax. That ends its findings, and

@@ -130,6 +130,10 @@ func (s *story) speak(ctx context.Context, r *rand.Rand, p *storySpeaker) {
 		if p != s.host {
 			habits = RandomHabits(r)
 			habits.At += time.Duration(r.IntN(8)) * Phrase
+		} else {
+			s.history.mu.Lock()
+			s.hostAt = at.ID
+			s.history.mu.Unlock()
 		}
 		speaker := p.newSpeaker(p.voice, habits)
 		speaker.began, speaker.from = s.began, time.Since(s.began).Truncate(speaker.habits.Packet)+speaker.habits.Packet
