@@ -43,7 +43,8 @@ type ReportUnmixed struct {
 	User        rotunda.UserID
 	Node        rotunda.NodeID
 	From, Until time.Time
-	// Stopped is when recording was stopped, if the node knew of no later start. The report then applies only if there was one.
+	// Stopped is the time at which recording was stopped, in the reporting node's state. If it is set, the report applies only if
+	// recording has restarted since.
 	Stopped time.Time `json:",omitzero"`
 }
 
@@ -57,13 +58,11 @@ func (c ReportUnmixed) decide(d *draft) error {
 	}
 	e := Event{Type: EventSettled, Reason: SettledUnmixed, Node: c.Node, SSRC: d.SSRC(c.User), From: c.From, Until: c.Until}
 	if r := &d.Recording; !c.Stopped.IsZero() {
-		switch {
-		case r.Since.Equal(c.Stopped):
+		if r.Since.Equal(c.Stopped) {
 			return nil
-		case r.On && r.Since.After(e.From):
+		}
+		if r.On && r.Since.After(e.From) {
 			e.From = r.Since
-		case !r.On && r.Since.Before(e.Until):
-			e.Until = r.Since
 		}
 	}
 	if d.HasConsented(c.User) && d.lacksUnmixed(e) {
@@ -93,7 +92,12 @@ func (s *State) trackRecoveries(e Event) {
 		s.Recording.addRecovery(Recovery{At: e.At, Since: s.Recording.Since, Suspended: true})
 	}
 	if e.Type == EventSettled && e.Reason == SettledUnmixed {
-		s.Recording.addRecovery(Recovery{At: e.Until, Since: e.From, Speakers: []rotunda.SSRC{e.SSRC}, Unmixed: true})
+		r := Recovery{At: e.Until, Since: e.From, Speakers: []rotunda.SSRC{e.SSRC}, Unmixed: true}
+		stopped := s.Phase == Live && !s.Recording.On && !s.Recording.Suspended // in an ended room, Since may be a start
+		if stop := s.Recording.Since; stopped && stop.After(r.Since) && stop.Before(r.At) {
+			r.At = stop // the reporting node missed the stop
+		}
+		s.Recording.addRecovery(r)
 	}
 	if s.Recording.On && s.Phase == Live && s.Edges.Has(s.Home) && (e.Type == EventHomed || e.Type == EventEnded) {
 		s.trackEdgeHome(e.At)

@@ -37,10 +37,10 @@ func (t *timeline) at(now time.Time) time.Time {
 const stepMin = 250 * time.Millisecond
 
 // stepFilter detects the frames of a microphone session that are repaired after a forward step of the timeline, but belong before it.
-// Such a frame has no usable time. The new one puts it out of order in a recording, and the old one hides its delay from the consent check.
+// A time after the step would put such a frame out of order in a recording. A time before it would hide its delay from the consent check.
 type stepFilter struct {
 	local, room    time.Time   // the arrival of the last frame
-	newest, before rotunda.Seq // the highest number so far, and at the last step
+	newest, before rotunda.Seq // the highest sequence number, and its value at the last step
 }
 
 // admits reports whether a frame may be forwarded. local and room are its arrival on the local clock and on the timeline.

@@ -22,8 +22,8 @@ const (
 
 // unrecordedSpeech tracks the speakers whom this node plays unmixed in a recorded room. Only the home and the standby record, so
 // only this node knows that the replay lacks what its listeners heard. While it has no log, it also tracks those without consent,
-// who may have given it at another node. A suspended or stopped recording counts, because another node may resume it. It is guarded
-// by server.mu.
+// who may have given it at another node. Tracking continues while recording is suspended or stopped, because another node may
+// resume it. It is guarded by server.mu.
 type unrecordedSpeech struct {
 	since   map[rotunda.UserID]time.Time // on the room's timeline
 	stopped time.Time                    // see room.ReportUnmixed; it applies to all open periods

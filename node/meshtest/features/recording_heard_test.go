@@ -113,7 +113,7 @@ func TestSpeechAtAnEdgeThatMissedTheResumptionIsAGap(t *testing.T) {
 				ada.Expect(http.StatusOK, "DELETE", path, "")
 			}
 			m.Await("the edge knows that nothing is recorded", func() bool { return !recordingOf(t, ada.At(edge), room).On })
-			heal := m.LoseFrom(core, []*meshtest.Node{edge}, 1) // the core still hears the edge, so the log records no failure
+			heal := m.LoseFrom(core, []*meshtest.Node{edge}, 1) // the core still receives the edge's packets, so the log records no failure
 			core.SetDisk(1<<39, nil)
 			time.Sleep(5 * time.Second)
 			if name == "stopped and started" {
@@ -143,4 +143,35 @@ func TestSpeechAtAnEdgeThatMissedTheResumptionIsAGap(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The host stops recording while a speaker's edge is cut off. The gap ends at the stop.
+func TestGapOfACutOffEdgeEndsAtTheStop(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording}, "us-east")
+		edge, ada := m.AddEdge("eu-west"), m.Nth(0).Guest("ada")
+		room := ada.CreateRoom()
+		path := api.RoomPath(room, "/recording")
+		ada.Expect(http.StatusOK, "POST", path, "")
+		ada.At(edge).Speak(room, 440)
+		m.Nth(0).Guest("bob").At(edge).Listen(room)
+		time.Sleep(5 * time.Second)
+
+		heal := m.LoseFrom(m.Nth(0), []*meshtest.Node{edge}, 1)
+		time.Sleep(5 * time.Second)
+		ada.Expect(http.StatusOK, "DELETE", path, "")
+		stopped := time.Now()
+		time.Sleep(10 * time.Second)
+		heal()
+		m.Await("the edge reports what it has played", func() bool { return m.LogContains(`"unmixed"`) })
+		ada.EndRoom(room)
+		var index struct{ Gaps []store.Gap }
+		if err := ada.Call(t.Context(), "GET", path, nil, &index); err != nil {
+			t.Fatal(err)
+		}
+		if g := index.Gaps; len(g) != 1 || g[0].Until.Sub(stopped).Abs() > time.Second {
+			t.Errorf("the gaps are %v, want one that ends at %v", g, stopped)
+		}
+	})
 }
