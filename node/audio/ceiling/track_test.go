@@ -58,16 +58,21 @@ type program [][]byte
 
 func (p *program) WriteFrame(f *rotunda.Frame) { *p = append(*p, bytes.Clone(f.Payload)) }
 
-// mixed returns the program of some streams with true levels. A speaker is muted when their stream ends.
-func mixed(streams ...[][]byte) (out program) {
+// mixed returns the program of some streams with true levels. A stream may start with nil packets, in place of which nothing is sent.
+// A speaker is muted when their stream ends.
+func mixed(options mix.Options, streams ...[][]byte) (out program) {
 	var group ceiling.Group
-	mixer := mix.New(mix.Options{}, opus.Codecs(), &out)
+	mixer := mix.New(options, opus.Codecs(), &out)
 	var steps []func(n int, now time.Time)
 	for i, packets := range streams {
-		ssrc, frames, audio := rotunda.SSRC(i), measured(packets), decode(packets)
+		first := slices.IndexFunc(packets, func(p []byte) bool { return p != nil })
+		ssrc, frames, audio := rotunda.SSRC(i), measured(packets[first:]), decode(packets[first:])
 		limiter := group.NewLimiter(ssrc, "")
 		mixer.Add(ssrc)
 		steps = append(steps, func(n int, now time.Time) {
+			if n -= first; n < 0 {
+				return
+			}
 			if n >= len(frames) {
 				mixer.Remove(ssrc)
 				return
@@ -104,9 +109,23 @@ func TestProgramThatChangesSpeakers(t *testing.T) {
 			}
 			before, first = fmt.Sprintf("noise at %d dBov", level), encode(celt, hiss)
 		}
-		got := ceilingtest.Loudest(decode(mixed(first, slices.Concat(slices.Repeat([][]byte{opus.Silence()}, pause), blast))))
+		got := ceilingtest.Loudest(decode(mixed(mix.Options{}, first, slices.Concat(slices.Repeat([][]byte{opus.Silence()}, pause), blast))))
 		if !got.Within(ceilingtest.Together) || got.Momentary < -24 {
 			t.Errorf("seed %d, %s after %s: %v", seed, name, before, got)
+		}
+	}
+}
+
+// A session starts within a blast, so its decoder's output rises for several frames. The program mixes the first of them, because
+// another speaker has just been muted.
+func TestProgramThatForwardsARisingBlast(t *testing.T) {
+	const pause = 30
+	hum := encode(celt, tone(300, .01, 1))[:pause]
+	for seed := range uint64(20 * ceilingtest.Kinds) {
+		name, blast := ceilingtest.Blast(rand.New(rand.NewPCG(seed, 5)), int(seed), 30)
+		late := slices.Concat(make([][]byte, pause), blast[1:])
+		if got := ceilingtest.Loudest(decode(mixed(mix.Options{Music: 128_000}, hum, late))); !got.Within(ceilingtest.Ceiling) || got.Momentary < -24 {
+			t.Errorf("seed %d, %s: %v", seed, name, got)
 		}
 	}
 }

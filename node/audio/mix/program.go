@@ -195,7 +195,7 @@ func (m *Mixer) forwards(lead *speaker) bool {
 		return false
 	case !m.held.mixed || m.overloaded || in.paused:
 		return true
-	case m.alone < aloneMin, m.alone < aloneSure && (in.celt || slices.ContainsFunc(m.speakers, m.isLate)):
+	case lead.rises(), m.alone < aloneMin, m.alone < aloneSure && (in.celt || slices.ContainsFunc(m.speakers, m.isLate)):
 		return false
 	case in.celt && in.stereo || !lead.speaking(in.index):
 		return true

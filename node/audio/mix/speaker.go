@@ -121,6 +121,14 @@ func (s *speaker) pop() {
 	s.next++
 }
 
+// rises reports whether the current frame is a CELT onset that is subject to the loudness ceiling. A mixed frame includes the start
+// of the next one, so a listener's decoder would predict too much energy from it, and play the onset louder than it was measured.
+func (s *speaker) rises() bool {
+	const stepsMax = 8 // 2 dB
+	in := s.last()
+	return in.celt && in.measured != 0 && (s.next < 2 || int(in.measured)-int(s.frames[s.next-2].measured) > stepsMax)
+}
+
 // speaking reports whether the frame with an index follows the speaker's voice without a pause.
 func (s *speaker) speaking(index int64) bool { return index-s.spoke <= hangover }
 
