@@ -50,6 +50,16 @@ type hole struct {
 // isHandover reports whether a few frames were lost between two holders, and not on the speaker's uplink. A longer hole may be a mute.
 func (h hole) isHandover() bool { return h.unspanned && h.Until-h.From < gapMin.Microseconds() }
 
+// missedStart returns the period of the first frames of the session that follows the hole, if a few of them are missing.
+// One holder can receive them before another has subscribed.
+func (h hole) missedStart() Period {
+	missing := (int64(h.after.seq) - 1) * frameMicros
+	if h.after.epoch == h.before.epoch || missing <= 0 || missing >= gapMin.Microseconds() || h.isResumption() {
+		return Period{}
+	}
+	return Period{max(h.From, h.Until-missing), h.Until}
+}
+
 // skipped returns the number of frames that one session has lost in the hole, or 0 if the hole is not within a session.
 func (h hole) skipped() int64 {
 	if h.before.origin == 0 || h.after.origin == 0 || h.before.epoch != h.after.epoch {
@@ -283,6 +293,9 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 			for _, h := range f.holes(v) {
 				if h.isHandover() || h.unspanned && h.skipped() > skipMax {
 					all = append(all, h.Period)
+				}
+				if start := h.missedStart(); start.From > f.room.ConsentedAt[v.ssrc].Add(f.room.RecordAfter).UnixMicro() {
+					all = append(all, start)
 				}
 			}
 		}

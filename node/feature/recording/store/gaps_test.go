@@ -150,7 +150,7 @@ func TestGapsOfALoss(t *testing.T) {
 	}
 }
 
-// Only a removed holder may have had the frames between those of the others, and it can no longer report that.
+// Only a removed holder may have had the frames before and between those of the others, and it can no longer report that.
 func TestGapsOfARemovedHolder(t *testing.T) {
 	segmentOf := func(numbers ...int) segment.Source {
 		var packets []segment.Packet
@@ -159,12 +159,17 @@ func TestGapsOfARemovedHolder(t *testing.T) {
 		}
 		return segment.Source{Track: segment.Track{SSRC: 1, Epoch: 1}, Read: func() ([]segment.Packet, error) { return packets, nil }}
 	}
-	for lost, want := range map[bool][]Period{false: nil, true: {frames(11, 20), frames(21, 500)}} {
-		finder := findGaps(Room{}, []segment.Source{segmentOf(1, 10), segmentOf(20), segmentOf(500)})
+	for lost, want := range map[bool][]Period{false: nil, true: {frames(0, 5), frames(11, 20), frames(21, 500)}} {
+		finder := findGaps(Room{}, []segment.Source{segmentOf(5, 10), segmentOf(20), segmentOf(500)})
 		finder.lossesUnknown = lost
 		if got := periodsOf(finder.gaps("", nil)); !slices.Equal(got, want) {
 			t.Errorf("with a removed holder %t: gaps %v, want %v", lost, got, want)
 		}
+	}
+	announced := Room{ConsentedAt: map[rotunda.SSRC]time.Time{1: began.Add(-time.Second)}, RecordAfter: 2 * time.Second}
+	finder := findGaps(announced, []segment.Source{segmentOf(perSecond)})
+	if finder.lossesUnknown = true; len(finder.gaps("", nil)) > 0 {
+		t.Errorf("with a session that starts during the announcement: gaps %v, want none", finder.gaps("", nil))
 	}
 }
 
