@@ -84,7 +84,7 @@ type history struct {
 	sessions   []*session
 	unfinished bool // the operator's command has failed, and has not been repeated
 
-	hostAt    rotunda.NodeID               // the node of the host's latest microphone session
+	hostAt    rotunda.NodeID               // the last running node that accepted or refused the host's microphone
 	heardHost map[rotunda.NodeID]time.Time // when the listener at each node last heard the host
 	seenDown  map[rotunda.NodeID]time.Time // when each node was last seen not to run
 }

@@ -121,7 +121,13 @@ func (s *story) speak(ctx context.Context, r *rand.Rand, p *storySpeaker) {
 			clear(tried)
 		}
 		at, from := pick(r, slices.DeleteFunc(nodes, func(at *storyServer) bool { return tried[at] })), time.Now()
+		running := at.Node().Running()
 		publisher, err := s.publish(ctx, p.User, at)
+		if p == s.host && (err == nil || running && at.Node().Running()) {
+			s.history.mu.Lock()
+			s.hostAt = at.ID
+			s.history.mu.Unlock()
+		}
 		if tried[at] = true; err != nil {
 			continue
 		}
@@ -130,10 +136,6 @@ func (s *story) speak(ctx context.Context, r *rand.Rand, p *storySpeaker) {
 		if p != s.host {
 			habits = RandomHabits(r)
 			habits.At += time.Duration(r.IntN(8)) * Phrase
-		} else {
-			s.history.mu.Lock()
-			s.hostAt = at.ID
-			s.history.mu.Unlock()
 		}
 		speaker := p.newSpeaker(p.voice, habits)
 		speaker.began, speaker.from = s.began, time.Since(s.began).Truncate(speaker.habits.Packet)+speaker.habits.Packet
