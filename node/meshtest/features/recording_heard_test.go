@@ -1,7 +1,6 @@
 package features_test
 
 import (
-	"encoding/json"
 	"net/http"
 	"slices"
 	"syscall"
@@ -9,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rotunda"
 	"rotunda/client/api"
 	"rotunda/node/feature/recording/store"
 	"rotunda/node/meshtest"
@@ -34,26 +34,66 @@ func TestRecordingFollowsTheHome(t *testing.T) {
 	})
 }
 
+// edgeRoom is a recorded room on one core node. Its host speaks at an edge, which also has a listener.
+type edgeRoom struct {
+	*meshtest.Mesh
+	core, edge *meshtest.Node
+	host       *meshtest.User
+	id         rotunda.RoomID
+	path       string     // of the recording
+	heard      func() int // the number of the host's packets that the listener has received
+}
+
+func startEdgeRoom(t *testing.T) edgeRoom {
+	t.Helper()
+	m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording}, "us-east")
+	r := edgeRoom{Mesh: m, core: m.Nth(0), edge: m.AddEdge("eu-west"), host: m.Nth(0).Guest("ada")}
+	r.id = r.host.CreateRoom()
+	r.path = api.RoomPath(r.id, "/recording")
+	r.host.Expect(http.StatusOK, "POST", r.path, "")
+	r.host.At(r.edge).Speak(r.id, 440)
+	voice, meter := r.host.AwaitSpeaker(r.id, r.host).SSRC, r.core.Guest("bob").At(r.edge).Meter(r.id)
+	r.heard = func() int { return meter.Packets(voice) }
+	m.Await("the core node records", func() bool { return len(recordedPackets(t, r.id, r.core)) >= 150 })
+	return r
+}
+
+// play waits until the listener has received more of the host's packets.
+func (r edgeRoom) play(packets int) {
+	before := r.heard()
+	r.Await("the edge plays its speaker", func() bool { return r.heard() >= before+packets })
+}
+
+// cutOffEdge drops the core node's packets to the edge. The core node still receives the edge's packets, so the log records no failure.
+func (r edgeRoom) cutOffEdge() (heal func()) { return r.LoseFrom(r.core, []*meshtest.Node{r.edge}, 1) }
+
+func awaitUnmixedReport(m *meshtest.Mesh) {
+	m.Await("the node reports what it has played", func() bool { return m.LogContains(`"unmixed"`) })
+}
+
+// endWithGaps ends a room, and returns the gaps of its replay.
+func endWithGaps(t *testing.T, host *meshtest.User, id rotunda.RoomID) []store.Gap {
+	t.Helper()
+	host.EndRoom(id)
+	var index struct{ Gaps []store.Gap }
+	if err := host.Call(t.Context(), "GET", api.RoomPath(id, "/recording"), nil, &index); err != nil {
+		t.Fatal(err)
+	}
+	return index.Gaps
+}
+
 // An edge is cut off just long enough for its listener to hear its speaker directly.
 func TestSpeechAtACutOffEdgeIsAGap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording}, "us-east")
-		edge, ada := m.AddEdge("eu-west"), m.Nth(0).Guest("ada")
-		room := ada.CreateRoom()
-		ada.Expect(http.StatusOK, "POST", api.RoomPath(room, "/recording"), "")
-		ada.At(edge).Speak(room, 440)
-		voice, heard := ada.AwaitSpeaker(room, ada).SSRC, m.Nth(0).Guest("bob").At(edge).Meter(room)
-		time.Sleep(5 * time.Second)
-
-		heal := m.Partition(edge)
+		r := startEdgeRoom(t)
+		heal := r.Partition(r.edge)
 		time.Sleep(time.Second)
-		before := heard.Packets(voice)
-		m.Await("the edge plays its speaker", func() bool { return heard.Packets(voice) > before })
+		r.play(1)
 		heal()
-		m.Await("the edge reports what it has played", func() bool { return m.LogContains(`"unmixed"`) })
-		ada.EndRoom(room)
-		meshtest.WantText(t, "the index", ada.Expect(http.StatusOK, "GET", api.RoomPath(room, "/recording"), ""), true, `"complete":false`, `"gaps"`)
+		awaitUnmixedReport(r.Mesh)
+		r.host.EndRoom(r.id)
+		meshtest.WantText(t, "the index", r.host.Expect(http.StatusOK, "GET", r.path, ""), true, `"complete":false`, `"gaps"`)
 	})
 }
 
@@ -80,14 +120,10 @@ func TestSpeechAtANodeThatMissedTheConsentIsAGap(t *testing.T) {
 		spoken := time.Now()
 		m.Await("it still does", func() bool { return heard.Packets(voice) > before+300 })
 		heal()
-		m.Await("the node reports what it has played", func() bool { return m.LogContains(`"unmixed"`) })
-		ada.EndRoom(room)
-		var index struct{ Gaps []store.Gap }
-		if err := json.Unmarshal([]byte(ada.Expect(http.StatusOK, "GET", api.RoomPath(room, "/recording"), "")), &index); err != nil {
-			t.Fatal(err)
-		}
-		if !slices.ContainsFunc(index.Gaps, func(g store.Gap) bool { return g.From.Before(spoken) && g.Until.After(spoken) }) {
-			t.Errorf("the gaps are %v, want one at %v", index.Gaps, spoken)
+		awaitUnmixedReport(m)
+		gaps := endWithGaps(t, ada, room)
+		if !slices.ContainsFunc(gaps, func(g store.Gap) bool { return g.From.Before(spoken) && g.Until.After(spoken) }) {
+			t.Errorf("the gaps are %v, want one at %v", gaps, spoken)
 		}
 	})
 }
@@ -97,45 +133,38 @@ func TestSpeechAtAnEdgeThatMissedTheResumptionIsAGap(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"suspended", "stopped and started", "stopped"} {
 		meshtest.Scenario(t, name, func(t *testing.T) {
-			m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording}, "us-east")
-			core, edge := m.Nth(0), m.AddEdge("eu-west")
-			ada := core.Guest("ada")
-			room := ada.CreateRoom()
-			path := api.RoomPath(room, "/recording")
-			ada.Expect(http.StatusOK, "POST", path, "")
-			ada.At(edge).Speak(room, 440)
-			voice, heard := ada.AwaitSpeaker(room, ada).SSRC, core.Guest("bob").At(edge).Meter(room)
-			time.Sleep(5 * time.Second)
-
+			r := startEdgeRoom(t)
 			if name == "suspended" {
-				core.SetDisk(0, syscall.ENOSPC)
+				r.core.SetDisk(0, syscall.ENOSPC)
 			} else {
-				ada.Expect(http.StatusOK, "DELETE", path, "")
+				r.host.Expect(http.StatusOK, "DELETE", r.path, "")
 			}
-			m.Await("the edge knows that nothing is recorded", func() bool { return !recordingOf(t, ada.At(edge), room).On })
-			heal := m.LoseFrom(core, []*meshtest.Node{edge}, 1) // the core still receives the edge's packets, so the log records no failure
-			core.SetDisk(1<<39, nil)
-			time.Sleep(5 * time.Second)
+			r.Await("the edge knows that nothing is recorded", func() bool { return !recordingOf(t, r.host.At(r.edge), r.id).On })
+			heal := r.cutOffEdge()
+			r.core.SetDisk(1<<39, nil)
+			r.play(250)
 			if name == "stopped and started" {
-				ada.Expect(http.StatusOK, "POST", path, "")
+				r.host.Expect(http.StatusOK, "POST", r.path, "")
 			}
-			m.Await("recording resumes", func() bool { return name == "stopped" || recordingOf(t, ada, room).On })
-			resumed, before := time.Now(), heard.Packets(voice)
-			m.Await("the edge plays its speaker", func() bool { return heard.Packets(voice) > before+250 })
+			r.Await("recording resumes", func() bool { return name == "stopped" || recordingOf(t, r.host, r.id).On })
+			resumed := time.Now()
+			r.play(250)
 			spoken := time.Now()
-			time.Sleep(2 * time.Second) // the recorder receives the most recent frames when the link returns
+			r.play(100) // the recorder receives the most recent frames when the link returns
 			heal()
-			time.Sleep(10 * time.Second)
-			ada.EndRoom(room)
-			var index struct{ Gaps []store.Gap }
-			if err := ada.Call(t.Context(), "GET", path, nil, &index); err != nil {
-				t.Fatal(err)
-			}
-			switch g := index.Gaps; {
-			case name == "stopped":
-				if len(g) > 0 {
-					t.Errorf("the gaps are %v, want none", g)
+			if name == "stopped" {
+				r.play(500) // a wrong report would arrive in this time
+				if gaps := endWithGaps(t, r.host, r.id); len(gaps) > 0 {
+					t.Errorf("the gaps are %v, want none", gaps)
 				}
+				return
+			}
+			awaitUnmixedReport(r.Mesh)
+			if name == "stopped and started" { // the edge reports the time before it learned of the start separately
+				from := `"from":"` + recordingOf(t, r.host, r.id).Since.UTC().Format(time.RFC3339Nano)
+				r.Await("the log has that report too", func() bool { return r.LogContains(from) })
+			}
+			switch g := endWithGaps(t, r.host, r.id); {
 			case len(g) != 1 || g[0].From.After(resumed) || g[0].Until.Before(spoken):
 				t.Errorf("the gaps are %v, want one that covers %v to %v", g, resumed, spoken)
 			case name != "suspended" && resumed.Sub(g[0].From) > time.Second:
@@ -149,28 +178,15 @@ func TestSpeechAtAnEdgeThatMissedTheResumptionIsAGap(t *testing.T) {
 func TestGapOfACutOffEdgeEndsAtTheStop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording}, "us-east")
-		edge, ada := m.AddEdge("eu-west"), m.Nth(0).Guest("ada")
-		room := ada.CreateRoom()
-		path := api.RoomPath(room, "/recording")
-		ada.Expect(http.StatusOK, "POST", path, "")
-		ada.At(edge).Speak(room, 440)
-		m.Nth(0).Guest("bob").At(edge).Listen(room)
-		time.Sleep(5 * time.Second)
-
-		heal := m.LoseFrom(m.Nth(0), []*meshtest.Node{edge}, 1)
-		time.Sleep(5 * time.Second)
-		ada.Expect(http.StatusOK, "DELETE", path, "")
+		r := startEdgeRoom(t)
+		heal := r.cutOffEdge()
+		r.play(250)
+		r.host.Expect(http.StatusOK, "DELETE", r.path, "")
 		stopped := time.Now()
-		time.Sleep(10 * time.Second)
+		r.play(500)
 		heal()
-		m.Await("the edge reports what it has played", func() bool { return m.LogContains(`"unmixed"`) })
-		ada.EndRoom(room)
-		var index struct{ Gaps []store.Gap }
-		if err := ada.Call(t.Context(), "GET", path, nil, &index); err != nil {
-			t.Fatal(err)
-		}
-		if g := index.Gaps; len(g) != 1 || g[0].Until.Sub(stopped).Abs() > time.Second {
+		awaitUnmixedReport(r.Mesh)
+		if g := endWithGaps(t, r.host, r.id); len(g) != 1 || g[0].Until.Sub(stopped).Abs() > time.Second {
 			t.Errorf("the gaps are %v, want one that ends at %v", g, stopped)
 		}
 	})
