@@ -19,6 +19,8 @@ const (
 	gapFramesMin = 7
 	// skipMax is how many consecutive frames a healthy stream may lack, because of packet loss or because they arrived after a mute.
 	skipMax = 25
+	// unsyncedMax is how much audio a power cut can take from the end of a segment.
+	unsyncedMax = 5 * time.Second
 	// recoveryLead is how long before its event in the log a recovery may have taken effect.
 	recoveryLead = 2 * time.Second
 	// reconnectMax is how long a gap lasts after an interruption if the speaker does not return.
@@ -140,6 +142,9 @@ func damagedRuns(v voice, losses []loss) (runs []run) {
 
 // gapOf returns the part of h in which audio is missing because of l. The result is empty if there is none.
 func (l loss) gapOf(h hole, ended time.Time) Period {
+	if l.Kind == interrupted && h.isHandover() && h.From >= l.Until && h.From-l.From <= unsyncedMax.Microseconds() {
+		return h.Period // the holder may have had these frames, and lost them in a power cut
+	}
 	g := Period{max(h.From, l.From), min(h.Until, l.Until)}
 	if g.Until-g.From < frameMicros/2 {
 		return Period{}

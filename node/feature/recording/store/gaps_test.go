@@ -173,6 +173,22 @@ func TestGapsOfARemovedHolder(t *testing.T) {
 	}
 }
 
+// The standby changes at frame 110, and the home loses power. Its segment ends before that, in audio that the old standby has too.
+func TestGapBetweenStandbysAfterAPowerCut(t *testing.T) {
+	segmentOf := func(first, end int) segment.Source {
+		var packets []segment.Packet
+		for _, n := range numbersIn(first, end) {
+			packets = append(packets, segment.Packet{Seq: rotunda.Seq(n + 1), Origin: frames(n, n).From})
+		}
+		return segment.Source{Track: segment.Track{SSRC: 1, Epoch: 1}, Read: func() ([]segment.Packet, error) { return packets, nil }}
+	}
+	finder := findGaps(Room{Speakers: map[rotunda.SSRC]bool{1: true}}, []segment.Source{segmentOf(0, 100), segmentOf(0, 110), segmentOf(113, 200)})
+	got := periodsOf(finder.gaps("", []loss{{SSRC: 1, Kind: interrupted, Period: frames(100, 101)}}))
+	if want := []Period{frames(110, 113)}; !slices.Equal(got, want) {
+		t.Errorf("gaps %v, want %v", got, want)
+	}
+}
+
 func TestJoinedLossesAreBoundedAndCoverAll(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var all []loss
