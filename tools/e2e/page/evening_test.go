@@ -24,6 +24,13 @@ func (p *page) keepsFocus(name, selector string) {
 	p.until("has the focus on "+selector+" after "+name, fmt.Sprintf(`document.activeElement.matches(%q)`, selector), e2e.Patience)
 }
 
+// counts waits until the page shows a number of listeners. The number follows changes of the stage with a delay.
+func (p *page) counts(listeners int) {
+	p.t.Helper()
+	const shown = `Number(document.querySelector(".crowd .count")?.textContent ?? 0)`
+	p.until(fmt.Sprintf("counts %d listeners", listeners), fmt.Sprintf(`%s === %d`, shown, listeners), e2e.Patience)
+}
+
 // A host prepares a room backstage and runs it from the keyboard. A stranger writes a question before the start.
 func TestPageHostsEvening(t *testing.T) {
 	node := sharedNode(t).URLs[0]
@@ -104,12 +111,21 @@ func TestPageHostsEvening(t *testing.T) {
 	bob.picture("long-spotlight-listener")
 	ada.picture("long-spotlight-host")
 
+	ada.counts(1)
 	bob.press("Ask to speak")
 	ada.keepsFocus("Approve Bob", "main h1")
+	ada.counts(0)
 	bob.menu("Stop speaking")
-	ada.press("Bob")
-	ada.keepsFocus("Invite to speak", ".crowd, .crowd *")
+	ada.clickOn(`//section[contains(@class, "crowd")]//button[contains(., "Bob")]`)
+	ada.keepsFocus("Invite to speak", ".crowd .face")
+
+	// The last listener stays in the list for as long as the focus is on him.
+	bob.press("Join as speaker")
+	ada.counts(0)
+	ada.run(`document.activeElement.matches(".crowd .face")`)
 	ada.press("More")
+	ada.until("has no list of listeners", `document.querySelector(".crowd") === null`, e2e.Patience)
+
 	ada.keepsFocus("End room", "dialog, dialog *")
 	ada.sees("Anyone with the link can then play the recording.")
 	ada.keepsFocus("End for everyone", "main h1")

@@ -12,9 +12,9 @@ import type { Chosen } from "./person.tsx";
 export function Crowd({ session, view, choose, everybody }: { session: Session; view: View; choose: (person: Chosen) => void; everybody: () => void }): JSX.Element | null {
   const { listeners, roster: sample } = useStore(session.presence);
   const list = useRef<HTMLUListElement>(null);
-  const offStage = sample.filter(({ user }) => !view.participants[user]);
+  const offStage = listeners === 0 ? [] : sample.filter(({ user }) => !view.participants[user]);
   const roster = useStill(offStage, list);
-  if (listeners === 0) return null;
+  if (listeners === 0 && roster.length === 0) return null;
   const more = listeners - sample.length;
   return (
     <section class="crowd" aria-labelledby="listening">

@@ -1,1 +1,0 @@
-import"./chunk-E2DWLJXH.js";

@@ -1,0 +1,1 @@
+import"./chunk-RFFSZG7S.js";

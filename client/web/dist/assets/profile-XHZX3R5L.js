@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-JS7OLO2E.js";import"./chunk-ANV5KQOJ.js";import"./chunk-UTBQ3OEB.js";import"./chunk-XJE5S7IP.js";import"./chunk-3X3MZJRB.js";import"./chunk-A5YLNPCG.js";import"./chunk-Q6SDB6EA.js";import"./chunk-RJTKVUT7.js";import"./chunk-H4HIF7UY.js";import"./chunk-E2DWLJXH.js";export{a as ProfileSheet};

@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d}from"./chunk-A5YLNPCG.js";import"./chunk-Q6SDB6EA.js";import"./chunk-H4HIF7UY.js";import"./chunk-E2DWLJXH.js";export{b as RecoveryOffer,c as RecoverySheet,d as ReplacedLink,a as markUnsaved};
