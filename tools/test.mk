@@ -125,7 +125,7 @@ replay: bin/replay base-packages ## Repeat a mesh test exactly, with the command
 SWEEPTIME ?= 10m
 sweep: bin/replay base-packages ## Try new seeds and schedules for SWEEPTIME or ROUNDS; RUN='.*' runs all mesh tests
 	@bin/replay -run '^($(or $(RUN),$(STORY)))$$' -schedule '$(SCHEDULE)' $(if $(ROUNDS),-rounds $(ROUNDS),-for $(SWEEPTIME)) \
-	  $(or $(IN),$(if $(RUN),$(MESHES),./node/meshtest))
+	  -seed '$(SEED)' -same $(or $(SAME),1) $(or $(IN),$(if $(RUN),$(MESHES),./node/meshtest))
 
 test-web: $(WEB_CHECKED)
 	cd client/web && $(NPM) test --silent

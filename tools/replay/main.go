@@ -51,6 +51,12 @@ func main() {
 	flag.BoolVar(&o.verbose, "v", false, "print the output of tests that pass")
 	flag.StringVar(&o.logs, "logs", "artefacts/replay", "the `directory` for the output of a sweep's failures")
 	flag.Parse()
+	flag.Visit(func(f *flag.Flag) {
+		if (f.Name == "rounds" || f.Name == "for") && !o.sweeping() {
+			fmt.Fprintf(os.Stderr, "replay: a sweep needs a positive length, but -%s is %s\n", f.Name, f.Value)
+			os.Exit(2)
+		}
+	})
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, o, flag.Args())
 	stop()
