@@ -26,6 +26,7 @@ func (s *State) Apply(e Event) {
 	s.trackStandIn(e)
 	s.trackOpenings(e)
 	s.trackRecoveries(e)
+	s.trackBreaks(e)
 	s.applyRoom(e)
 }
 

@@ -31,6 +31,7 @@ type Recording struct {
 	Nodes []rotunda.NodeID `json:"nodes,omitempty"` // nodes that store a part or a copy, most recent last; never changed in place
 
 	Recoveries []Recovery `json:"recoveries,omitempty"` // oldest first; never changed in place
+	Breaks     []Break    `json:"breaks,omitempty"`     // oldest first; never changed in place
 
 	Edit  RecordingEdit `json:"edition,omitzero"`
 	Ready bool          `json:"ready,omitempty"` // the log has an EventRecordReady

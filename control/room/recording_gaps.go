@@ -8,8 +8,8 @@ import (
 	"rotunda"
 )
 
-// recoveriesMax is the maximum length of Recording.Recoveries.
-const recoveriesMax = 32
+// recoveriesMax and breaksMax are the maximum lengths of Recording.Recoveries and Recording.Breaks.
+const recoveriesMax, breaksMax = 32, 32
 
 // reconnectWindow is how soon a microphone must return after a timeout for the time in between to count as an outage.
 const reconnectWindow = time.Minute
@@ -35,6 +35,28 @@ type Recovery struct {
 	Unmixed bool `json:"unmixed,omitempty"`
 }
 
+// A Break is a period in which the host had not started recording, or had stopped it. A suspension is not a break.
+type Break struct {
+	From  time.Time `json:"from,omitzero"`  // zero before the first start
+	Until time.Time `json:"until,omitzero"` // zero if recording has not restarted
+}
+
+// trackBreaks updates Recording.Breaks. It is called before e is applied. A full list loses its oldest entry.
+func (s *State) trackBreaks(e Event) {
+	r := &s.Recording
+	var b Break
+	switch {
+	case e.Type == EventRecordingStopped && e.Reason != ReasonStorage:
+		b = Break{From: e.At}
+	case e.Type == EventRecording && !r.On && !r.Suspended:
+		b = Break{From: r.Since, Until: e.At}
+	default:
+		return
+	}
+	all := append(slices.DeleteFunc(slices.Clone(r.Breaks), func(b Break) bool { return b.Until.IsZero() }), b)
+	r.Breaks = all[max(0, len(all)-breaksMax):]
+}
+
 // SettledUnmixed is the reason of the EventSettled that records a ReportUnmixed. Earlier releases ignore that event.
 const SettledUnmixed = "unmixed"
 
@@ -43,8 +65,8 @@ type ReportUnmixed struct {
 	User        rotunda.UserID
 	Node        rotunda.NodeID
 	From, Until time.Time
-	// Stopped is the time at which recording was stopped, in the reporting node's state. If it is set, the report applies only if
-	// recording has restarted since.
+	// Stopped is the time at which recording was stopped in the reporting node's state, or zero. The report is discarded if recording
+	// has not started since then.
 	Stopped time.Time `json:",omitzero"`
 }
 
@@ -57,15 +79,7 @@ func (c ReportUnmixed) decide(d *draft) error {
 		return fmt.Errorf("node: %w: %v", ErrInvalid, err)
 	}
 	e := Event{Type: EventSettled, Reason: SettledUnmixed, Node: c.Node, SSRC: d.SSRC(c.User), From: c.From, Until: c.Until}
-	if r := &d.Recording; !c.Stopped.IsZero() {
-		if r.Since.Equal(c.Stopped) {
-			return nil
-		}
-		if r.On && r.Since.After(e.From) {
-			e.From = r.Since
-		}
-	}
-	if d.HasConsented(c.User) && d.lacksUnmixed(e) {
+	if !d.Recording.Since.Equal(c.Stopped) && d.HasConsented(c.User) && d.lacksUnmixed(e) {
 		d.emit(e)
 	}
 	return nil
@@ -92,12 +106,7 @@ func (s *State) trackRecoveries(e Event) {
 		s.Recording.addRecovery(Recovery{At: e.At, Since: s.Recording.Since, Suspended: true})
 	}
 	if e.Type == EventSettled && e.Reason == SettledUnmixed {
-		r := Recovery{At: e.Until, Since: e.From, Speakers: []rotunda.SSRC{e.SSRC}, Unmixed: true}
-		stopped := s.Phase == Live && !s.Recording.On && !s.Recording.Suspended // in an ended room, Since may be a start
-		if stop := s.Recording.Since; stopped && stop.After(r.Since) && stop.Before(r.At) {
-			r.At = stop // the reporting node missed the stop
-		}
-		s.Recording.addRecovery(r)
+		s.Recording.addRecovery(Recovery{At: e.Until, Since: e.From, Speakers: []rotunda.SSRC{e.SSRC}, Unmixed: true})
 	}
 	if s.Recording.On && s.Phase == Live && s.Edges.Has(s.Home) && (e.Type == EventHomed || e.Type == EventEnded) {
 		s.trackEdgeHome(e.At)

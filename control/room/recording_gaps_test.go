@@ -47,6 +47,39 @@ func TestRecoveries(t *testing.T) {
 	}
 }
 
+func TestBreaks(t *testing.T) {
+	s, now := after(t, "ada create Tides").state, time.Unix(2e9, 0).UTC()
+	do := func(a Actor, cmd Command) time.Time {
+		now = now.Add(time.Second)
+		events, err := s.Decide(now, a, cmd)
+		if err != nil {
+			t.Fatal(err)
+		}
+		fold(s, events)
+		return now
+	}
+	ada, node := Actor{User: "ada"}, Actor{System: true}
+	want := []Break{{Until: do(ada, Record{})}}
+	do(node, SuspendRecording{})
+	do(node, ResumeRecording{})
+	do(node, SuspendRecording{})
+	for range breaksMax + 1 {
+		want = append(want, Break{From: do(ada, StopRecording{})})
+		if want = want[max(0, len(want)-breaksMax):]; !slices.Equal(s.Recording.Breaks, want) {
+			t.Fatalf("after a stop, the breaks are %v, want %v", s.Recording.Breaks, want)
+		}
+		if want[len(want)-1].Until = do(ada, Record{}); !slices.Equal(s.Recording.Breaks, want) {
+			t.Fatalf("after a start, the breaks are %v, want %v", s.Recording.Breaks, want)
+		}
+	}
+
+	stopped := do(ada, StopRecording{})
+	s.Recording.Breaks = nil // as in a snapshot of an earlier release
+	if want := []Break{{stopped, do(ada, Record{})}}; !slices.Equal(s.Recording.Breaks, want) {
+		t.Errorf("after an upgrade, the breaks are %v, want %v", s.Recording.Breaks, want)
+	}
+}
+
 // A room without a standby takes refuge at its host's node, even if that is an edge.
 func TestTimeAtAnEdgeIsARecovery(t *testing.T) {
 	s, now := after(t, "ada create Tides", "ada record", "ada unmute ada", "ada publish n1").state, time.Unix(2e9, 0).UTC()

@@ -128,7 +128,7 @@ func (r *server) evacuate(e *Evacuation) {
 		return
 	}
 	side := r.side()
-	if r.unmixed != side.Unmixed(desiredRoom(r.state)) || !r.state.Recording.Since.IsZero() && r.unrecorded.noLog == side.Log {
+	if r.unmixed != side.Unmixed(desiredRoom(r.state)) || r.unrecorded.noLog == side.Log {
 		r.reconcile()
 	}
 	if !side.Isolated {

@@ -20,10 +20,9 @@ const (
 	unmixedRetry = time.Second
 )
 
-// unrecordedSpeech tracks the speakers whom this node plays unmixed in a recorded room. Only the home and the standby record, so
-// only this node knows that the replay lacks what its listeners heard. While it has no log, it also tracks those without consent,
-// who may have given it at another node. Tracking continues while recording is suspended or stopped, because another node may
-// resume it. It is guarded by server.mu.
+// unrecordedSpeech tracks the speakers whom this node plays unmixed. Only the home and the standby record, so only this node knows
+// that the replay lacks what its listeners heard. While it has no log, it also tracks the speakers who are not being recorded,
+// because it would miss their consent or a start of the recording. It is guarded by server.mu.
 type unrecordedSpeech struct {
 	since   map[rotunda.UserID]time.Time // on the room's timeline
 	stopped time.Time                    // see room.ReportUnmixed; it applies to all open periods
@@ -45,8 +44,8 @@ func (r *server) trackUnmixed(view desired.Room) {
 	}
 	for _, s := range view.Speakers {
 		_, open := u.since[s.User]
-		unrecorded := view.Unmixed || open && u.lingers || u.noLog && !r.state.HasConsented(s.User)
-		if unrecorded && view.Live && !recording.Since.IsZero() && s.Node == r.cfg.Node && !s.Muted {
+		unrecorded := view.Unmixed || open && u.lingers || u.noLog && (!recording.On || !r.state.HasConsented(s.User))
+		if unrecorded && view.Live && s.Node == r.cfg.Node && !s.Muted {
 			audible[s.User] = now.Add(-ingest.LiveMax) // frames that a stall has delayed are played too
 		}
 	}
@@ -63,7 +62,8 @@ func (r *server) trackUnmixed(view desired.Room) {
 // reportUnmixed writes a period to the log, as soon as that is available. The caller holds r.mu.
 func (r *server) reportUnmixed(report room.ReportUnmixed) {
 	r.unrecorded.waiting++
-	certain := r.state.HasConsented(report.User) && report.Stopped.IsZero()
+	recorded := !r.state.Recording.Since.IsZero()
+	certain := recorded && r.state.HasConsented(report.User) && report.Stopped.IsZero()
 	r.cfg.Tasks.Start(func(ctx context.Context) {
 		defer r.Retain()()
 		for !certain && !r.cfg.Control.Available() && wait.Sleep(ctx, unmixedRetry) { // an offline decision would discard the report
@@ -72,7 +72,7 @@ func (r *server) reportUnmixed(report room.ReportUnmixed) {
 		for {
 			_, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, report)
 			if retry := errors.Is(err, control.ErrUnavailable) || errors.Is(err, control.ErrUnknownOutcome); !retry || !wait.Sleep(ctx, unmixedRetry) {
-				if err != nil {
+				if err != nil && recorded {
 					r.cfg.Logger.Warn("cannot report audio that the recording may lack", "room", r.id, "user", report.User, "error", err)
 				}
 				break

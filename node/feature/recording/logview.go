@@ -88,7 +88,7 @@ func (l logView) room(ctx context.Context, id rotunda.RoomID) (r store.Room, err
 	}
 	r.Owner, _ = s.RecordingOwner()
 	r.Expired = s.RecordingExpired(l.now(), l.keep)
-	r.Recoveries, r.RecordAfter, r.Dropped = s.Recording.Recoveries, rooms.RecordAfter, s.Recording.Edit.Dropped
+	r.Recoveries, r.Breaks, r.RecordAfter, r.Dropped = s.Recording.Recoveries, s.Recording.Breaks, rooms.RecordAfter, s.Recording.Edit.Dropped
 	r.TrimStart, r.TrimEnd, r.Cuts = s.Recording.Edit.Begins, s.Recording.Edit.Ends, s.Recording.Edit.Cuts
 	r.Residency, r.Premix, r.Ended = s.Fence, s.Phase == room.Live && s.Home == l.node, s.Phase == room.Ended
 	r.EndedAt = s.EndedAt

@@ -3,6 +3,7 @@ package features_test
 import (
 	"net/http"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -12,6 +13,7 @@ import (
 	"rotunda/client/api"
 	"rotunda/node/feature/recording/store"
 	"rotunda/node/meshtest"
+	"rotunda/node/rooms"
 )
 
 // The room follows its host to a node that has not recorded it so far. The old home records until the new one has taken over.
@@ -34,7 +36,7 @@ func TestRecordingFollowsTheHome(t *testing.T) {
 	})
 }
 
-// edgeRoom is a recorded room on one core node. Its host speaks at an edge, which also has a listener.
+// edgeRoom is a room on one core node. Its host speaks at an edge, which also has a listener.
 type edgeRoom struct {
 	*meshtest.Mesh
 	core, edge *meshtest.Node
@@ -50,12 +52,18 @@ func startEdgeRoom(t *testing.T) edgeRoom {
 	r := edgeRoom{Mesh: m, core: m.Nth(0), edge: m.AddEdge("eu-west"), host: m.Nth(0).Guest("ada")}
 	r.id = r.host.CreateRoom()
 	r.path = api.RoomPath(r.id, "/recording")
-	r.host.Expect(http.StatusOK, "POST", r.path, "")
 	r.host.At(r.edge).Speak(r.id, 440)
 	voice, meter := r.host.AwaitSpeaker(r.id, r.host).SSRC, r.core.Guest("bob").At(r.edge).Meter(r.id)
 	r.heard = func() int { return meter.Packets(voice) }
-	m.Await("the core node records", func() bool { return len(recordedPackets(t, r.id, r.core)) >= 150 })
+	r.play(50)
 	return r
+}
+
+// record starts recording, and waits until the core node has stored some speech.
+func (r edgeRoom) record(t *testing.T) {
+	t.Helper()
+	r.host.Expect(http.StatusOK, "POST", r.path, "")
+	r.Await("the core node records", func() bool { return len(recordedPackets(t, r.id, r.core)) >= 150 })
 }
 
 // play waits until the listener has received more of the host's packets.
@@ -75,6 +83,11 @@ func awaitUnmixedReport(m *meshtest.Mesh) {
 func endWithGaps(t *testing.T, host *meshtest.User, id rotunda.RoomID) []store.Gap {
 	t.Helper()
 	host.EndRoom(id)
+	return gapsOf(t, host, id)
+}
+
+func gapsOf(t *testing.T, host *meshtest.User, id rotunda.RoomID) []store.Gap {
+	t.Helper()
 	var index struct{ Gaps []store.Gap }
 	if err := host.Call(t.Context(), "GET", api.RoomPath(id, "/recording"), nil, &index); err != nil {
 		t.Fatal(err)
@@ -87,6 +100,7 @@ func TestSpeechAtACutOffEdgeIsAGap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := startEdgeRoom(t)
+		r.record(t)
 		heal := r.Partition(r.edge)
 		time.Sleep(time.Second)
 		r.play(1)
@@ -128,66 +142,151 @@ func TestSpeechAtANodeThatMissedTheConsentIsAGap(t *testing.T) {
 	})
 }
 
-// Recording is suspended or stopped when a speaker's edge is cut off. If it resumes meanwhile, the replay names what the edge has played since.
-func TestSpeechAtAnEdgeThatMissedTheResumptionIsAGap(t *testing.T) {
+// Recording starts on one side of a partition. A node on the other side plays its own speaker, but does not record them.
+func TestSpeechAtANodeThatMissedTheStartIsAGap(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"suspended", "stopped and started", "stopped"} {
+	for _, name := range []string{"home, first start", "home, restart", "standby, first start", "standby, restart"} {
 		meshtest.Scenario(t, name, func(t *testing.T) {
-			r := startEdgeRoom(t)
-			if name == "suspended" {
-				r.core.SetDisk(0, syscall.ENOSPC)
-			} else {
-				r.host.Expect(http.StatusOK, "DELETE", r.path, "")
+			m, us, cut, _ := meshtest.ThreeContinents(t)
+			home, standby := cut, us
+			if strings.HasPrefix(name, "standby") {
+				home, standby = us, cut
 			}
-			r.Await("the edge knows that nothing is recorded", func() bool { return !recordingOf(t, r.host.At(r.edge), r.id).On })
-			heal := r.cutOffEdge()
-			r.core.SetDisk(1<<39, nil)
-			r.play(250)
-			if name == "stopped and started" {
-				r.host.Expect(http.StatusOK, "POST", r.path, "")
+			ada, bob := home.Guest("ada"), home.Guest("bob")
+			room := ada.CreateRoomWithStandby(standby)
+			path := api.RoomPath(room, "/recording")
+			bob.JoinStage(room, ada)
+			bob.Expect(http.StatusOK, "PUT", path+"/agreement", "")
+			bob.At(cut).Speak(room, 880)
+			voice, heard := ada.AwaitSpeaker(room, bob).SSRC, cut.Guest("cyd").Meter(room)
+			play := func(packets int) {
+				before := heard.Packets(voice)
+				m.Await("the node plays its speaker", func() bool { return heard.Packets(voice) >= before+packets })
 			}
-			r.Await("recording resumes", func() bool { return name == "stopped" || recordingOf(t, r.host, r.id).On })
-			resumed := time.Now()
-			r.play(250)
+			if strings.HasSuffix(name, "restart") {
+				ada.Expect(http.StatusOK, "POST", path, "")
+				play(250)
+				ada.Expect(http.StatusOK, "DELETE", path, "")
+			}
+			play(50)
+
+			heal := m.Partition(cut)
+			play(500)
+			ada.At(us).Expect(http.StatusOK, "POST", path, "")
+			recorded := time.Now().Add(rooms.RecordAfter)
+			play(250)
 			spoken := time.Now()
-			r.play(100) // the recorder receives the most recent frames when the link returns
+			play(250)
 			heal()
-			if name == "stopped" {
-				r.play(500) // a wrong report would arrive in this time
-				if gaps := endWithGaps(t, r.host, r.id); len(gaps) > 0 {
-					t.Errorf("the gaps are %v, want none", gaps)
-				}
-				return
-			}
-			awaitUnmixedReport(r.Mesh)
-			if name == "stopped and started" { // the edge reports the time before it learned of the start separately
-				from := `"from":"` + recordingOf(t, r.host, r.id).Since.UTC().Format(time.RFC3339Nano)
-				r.Await("the log has that report too", func() bool { return r.LogContains(from) })
-			}
-			switch g := endWithGaps(t, r.host, r.id); {
-			case len(g) != 1 || g[0].From.After(resumed) || g[0].Until.Before(spoken):
-				t.Errorf("the gaps are %v, want one that covers %v to %v", g, resumed, spoken)
-			case name != "suspended" && resumed.Sub(g[0].From) > time.Second:
-				t.Errorf("the gap begins at %v, before recording started at %v", g[0].From, resumed)
+			awaitUnmixedReport(m)
+			if g := endWithGaps(t, ada.At(us), room); len(g) != 1 || g[0].From.Sub(recorded).Abs() > time.Second || g[0].Until.Before(spoken) {
+				t.Errorf("the gaps are %v, want one from %v that covers %v", g, recorded, spoken)
 			}
 		})
 	}
 }
 
-// The host stops recording while a speaker's edge is cut off. The gap ends at the stop.
-func TestGapOfACutOffEdgeEndsAtTheStop(t *testing.T) {
+// Recording is suspended when a speaker's edge is cut off. It resumes meanwhile, and the replay names what the edge has played since.
+func TestSpeechAtAnEdgeThatMissedTheResumptionIsAGap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := startEdgeRoom(t)
+		r.record(t)
+		r.core.SetDisk(0, syscall.ENOSPC)
+		r.Await("the edge knows that nothing is recorded", func() bool { return !recordingOf(t, r.host.At(r.edge), r.id).On })
 		heal := r.cutOffEdge()
+		r.core.SetDisk(1<<39, nil)
 		r.play(250)
-		r.host.Expect(http.StatusOK, "DELETE", r.path, "")
-		stopped := time.Now()
-		r.play(500)
+		r.Await("recording resumes", func() bool { return recordingOf(t, r.host, r.id).On })
+		resumed := time.Now()
+		r.play(250)
+		spoken := time.Now()
+		r.play(100) // the recorder receives the most recent frames when the link returns
 		heal()
 		awaitUnmixedReport(r.Mesh)
-		if g := endWithGaps(t, r.host, r.id); len(g) != 1 || g[0].Until.Sub(stopped).Abs() > time.Second {
-			t.Errorf("the gaps are %v, want one that ends at %v", g, stopped)
+		if g := endWithGaps(t, r.host, r.id); len(g) != 1 || g[0].From.After(resumed) || g[0].Until.Before(spoken) {
+			t.Errorf("the gaps are %v, want one that covers %v to %v", g, resumed, spoken)
 		}
 	})
+}
+
+// The host starts and stops recording while a speaker's edge is cut off. The replay has one gap for each recorded period.
+func TestGapsOfACutOffEdgeFollowTheRecording(t *testing.T) {
+	t.Parallel()
+	for _, steps := range []string{
+		"cut",
+		"cut start",
+		"cut start stop",
+		"start cut stop",
+		"start cut stop end",
+		"start cut stop start",
+		"start stop cut",
+		"start stop cut start",
+		"start stop cut start stop",
+		"start stop cut start stop start",
+		"start stop cut start stop start stop end",
+		"start partition stop",
+		"start partition stop start stop start",
+		"partition start stop start",
+	} {
+		meshtest.Scenario(t, steps, func(t *testing.T) {
+			r := startEdgeRoom(t)
+			var (
+				heal      func()
+				want      []store.Gap
+				on, ended bool
+			)
+			for step := range strings.FieldsSeq(steps) {
+				switch step {
+				case "cut", "partition":
+					if step == "cut" {
+						heal = r.cutOffEdge()
+					} else {
+						heal = r.Partition(r.edge)
+					}
+					if on {
+						want = append(want, store.Gap{From: time.Now()})
+					}
+				case "start":
+					if r.host.Expect(http.StatusOK, "POST", r.path, ""); heal != nil {
+						want = append(want, store.Gap{From: time.Now().Add(rooms.RecordAfter)})
+					}
+					on = true
+				case "stop":
+					if r.host.Expect(http.StatusOK, "DELETE", r.path, ""); heal != nil {
+						want[len(want)-1].Until = time.Now()
+					}
+					on = false
+				case "end":
+					r.host.EndRoom(r.id)
+					ended = true
+				}
+				r.play(250)
+			}
+			stored, healed := len(recordedPackets(t, r.id, r.core)), time.Now()
+			heal()
+			r.Await("the core node records again", func() bool { return !on || len(recordedPackets(t, r.id, r.core)) > stored })
+			recording := time.Now()
+			time.Sleep(time.Minute) // a wrong report would arrive in this time too
+			if len(want) == 0 && r.LogContains(`"unmixed"`) {
+				t.Error("the log has a report, although nothing was recorded during the outage")
+			}
+			if !ended {
+				r.host.EndRoom(r.id)
+			}
+			if !strings.Contains(steps, "start") {
+				return
+			}
+			const slack = 1500 * time.Millisecond // after a cut, packets from the edge arrive until the link is closed
+			near := func(g, w store.Gap) bool {
+				if w.Until.IsZero() { // the gap lasts until the link is back
+					return g.From.Sub(w.From).Abs() < slack && g.Until.After(healed.Add(-slack)) && !g.Until.After(recording)
+				}
+				return g.From.Sub(w.From).Abs() < slack && g.Until.Sub(w.Until).Abs() < slack
+			}
+			if got := gapsOf(t, r.host, r.id); !slices.EqualFunc(got, want, near) {
+				t.Errorf("the gaps are %v, want %v", got, want)
+			}
+		})
+	}
 }

@@ -323,7 +323,7 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 				since = r.Since
 			}
 			for _, h := range f.holes(voice{ssrc: ssrc}) {
-				all = append(all, recoveryGap(r, since, h))
+				all = append(all, f.outsideBreaks(recoveryGap(r, since, h), h, losses)...)
 				if at := r.At.UnixMicro(); f.lossesUnknown && r.Dropped && h.before.origin != 0 && h.contains(at) { // its recorder may have stopped
 					all = append(all, loss{Kind: interrupted, Period: Period{at - gapMin.Microseconds(), at}}.gapOf(h, f.room.EndedAt))
 				}
@@ -331,6 +331,24 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 		}
 	}
 	return f.room.editGaps(all)
+}
+
+// outsideBreaks returns the parts of g, which is in h, during which the room was to be recorded. A break could hide a gap if the log's clock
+// was set back. Breaks are therefore ignored after a holder has noted such a step, and so is one that begins while the speaker is recorded.
+func (f *gapFinder) outsideBreaks(g Period, h hole, losses []loss) (parts []Period) {
+	if slices.ContainsFunc(losses, func(l loss) bool { return l.Kind == ahead }) {
+		return []Period{g}
+	}
+	for _, b := range f.room.Breaks {
+		p := Period{b.From.UnixMicro(), g.Until}
+		if !b.Until.IsZero() {
+			p.Until = min(p.Until, b.Until.Add(f.room.RecordAfter).UnixMicro())
+		}
+		if misplaced := h.before.origin != 0 && h.before.origin > b.From.Add(recoveryLead).UnixMicro(); !misplaced && max(p.From, g.From) < p.Until {
+			parts, g.From = append(parts, Period{g.From, p.From}), p.Until
+		}
+	}
+	return append(parts, g)
 }
 
 // withLeads adds the other places on the room's timeline that a recovery may have, because the log's clock was set back.

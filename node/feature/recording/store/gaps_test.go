@@ -254,6 +254,39 @@ func TestGapsThatNoRecorderNotices(t *testing.T) {
 	}
 }
 
+func TestBreaksAreNoGaps(t *testing.T) {
+	at := func(frame int) time.Time { return time.UnixMicro(frames(frame, frame).From) }
+	var packets []segment.Packet
+	for n := range 500 {
+		packets = append(packets, segment.Packet{Seq: rotunda.Seq(n + 1), Origin: frames(n, n).From})
+	}
+	unmixed := []room.Recovery{{Since: at(450), At: at(2000), Speakers: []rotunda.SSRC{1}, Unmixed: true}}
+	for name, c := range map[string]struct {
+		breaks []room.Break
+		losses []loss
+		want   []Period
+	}{
+		"the first start":               {[]room.Break{{Until: at(-100)}}, nil, []Period{frames(500, 2000)}},
+		"a stop":                        {[]room.Break{{From: at(700)}}, nil, []Period{frames(500, 700)}},
+		"a stop before the last packet": {[]room.Break{{From: at(490)}}, nil, nil},
+		"a stop after the outage":       {[]room.Break{{From: at(2500)}}, nil, []Period{frames(500, 2000)}},
+		"two breaks": {
+			[]room.Break{{From: at(700), Until: at(900)}, {From: at(1200), Until: at(1400)}}, nil,
+			[]Period{frames(500, 700), frames(1000, 1200), frames(1500, 2000)},
+		},
+		"a stop that is dated before recorded speech": {[]room.Break{{From: at(100)}}, nil, []Period{frames(500, 2000)}},
+		"a stop after the clock was set back": {
+			[]room.Break{{From: at(700)}}, []loss{{Kind: ahead, Period: frames(600, 601), Lead: 10e6}}, []Period{frames(500, 2000)},
+		},
+	} {
+		sources := []segment.Source{{Track: segment.Track{SSRC: 1, Epoch: 1}, Read: func() ([]segment.Packet, error) { return packets, nil }}}
+		finder := findGaps(Room{Speakers: map[rotunda.SSRC]bool{1: true}, Recoveries: unmixed, Breaks: c.breaks, RecordAfter: 2 * time.Second}, sources)
+		if got := periodsOf(finder.gaps("", c.losses)); !slices.Equal(got, c.want) {
+			t.Errorf("%s: the gaps are %v, want %v", name, got, c.want)
+		}
+	}
+}
+
 func TestLaterSessionDoesNotHideADamagedSegment(t *testing.T) {
 	var packets []segment.Packet
 	for n := range 500 {

@@ -114,6 +114,7 @@ type Room struct {
 	Owner rotunda.UserID // the host whose share of the build queues the room uses
 
 	Recoveries  []room.Recovery // where audio may be missing
+	Breaks      []room.Break    // where none was to be recorded
 	RecordAfter time.Duration   // from the announcement of a recording to its first packet
 
 	TrimStart, TrimEnd time.Time     // the trim points; zero: not trimmed
