@@ -1,6 +1,7 @@
 package network
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -61,6 +62,7 @@ type Cache struct {
 	stop    context.CancelFunc
 	lookups sync.WaitGroup
 	changed chan struct{} // capacity 1; never closed
+	saved   []byte        // what the file should contain; used only by NewCache and Run
 
 	mu    sync.Mutex // guards the map and its values
 	names map[string]*cachedName
@@ -95,6 +97,8 @@ func NewCache(cfg CacheConfig) *Cache {
 		if stored = nil; !errors.Is(err, fs.ErrNotExist) {
 			cfg.Logger.Warn("cannot read the last known addresses", "file", cfg.File, "error", err)
 		}
+	} else {
+		c.saved = b
 	}
 	for name, s := range stored {
 		c.names[name] = &cachedName{storedName: s, used: c.opened}
@@ -111,7 +115,7 @@ func (c *Cache) Close() {
 	c.lookups.Wait()
 }
 
-// Run keeps the addresses of the listed hosts up to date and stores them, until ctx ends.
+// Run keeps the addresses of the listed hosts up to date and stores them, until ctx ends. It replaces a damaged or deleted file.
 func (c *Cache) Run(ctx context.Context) error {
 	tick := time.NewTicker(listEvery)
 	defer tick.Stop()
@@ -124,6 +128,8 @@ func (c *Cache) Run(ctx context.Context) error {
 		case <-c.changed:
 			unsaved = true
 		case <-tick.C:
+			b, _ := os.ReadFile(c.cfg.File) // an unreadable file is replaced too
+			unsaved = unsaved || !bytes.Equal(b, c.saved)
 		}
 		if unsaved {
 			err := c.save()
@@ -355,6 +361,7 @@ func (c *Cache) save() error {
 	if err != nil {
 		return err
 	}
+	c.saved = b
 	return c.cfg.Write(c.cfg.File, b)
 }
 

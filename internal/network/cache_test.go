@@ -100,6 +100,29 @@ func TestCacheOutlastsAnOutage(t *testing.T) {
 	}
 }
 
+func TestCacheReplacesADamagedFile(t *testing.T) {
+	for name, damage := range map[string]func(path string) error{
+		"deleted":   os.Remove,
+		"truncated": func(path string) error { return os.Truncate(path, 10) },
+		"changed": func(path string) error {
+			return os.WriteFile(path, []byte(`{"self.test":{"answer":["10.0.0.3"]}}`), 0o600)
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newMesh(t)
+			m.restart(m.self)
+			m.wantProblems(time.Second, "")
+			m.self.FailDNS()
+			if err := damage(m.file); err != nil {
+				t.Fatal(name, err)
+			}
+			m.wantProblems(5*time.Second, "")
+			m.restart(m.self)
+			m.want("self.test", "[10.0.0.1]", 0)
+		})
+	}
+}
+
 func TestCacheUsesTheAnnouncedAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
