@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -116,11 +118,25 @@ func (s *story) manage(ctx context.Context, at *storyServer) {
 		case at.isLeaving() || err != nil && s.isDisturbed(began, diskFails):
 			s.logger().Info("story: a node has failed", "node", at.ID, "error", err)
 			wait.Sleep(ctx, restartDelay)
+		case s.lacksAddress(at, err):
+			ended := s.record(&fault{faultKind: faultKind{name: "a node cannot find its address", cause: unreachable}, servers: []*storyServer{at}})
+			wait.Sleep(ctx, restartDelay)
+			ended()
 		default:
 			s.t.Errorf("%s: %s has exited: %v", clock(time.Now()), at.ID, err)
 			return
 		}
 	}
+}
+
+// lacksAddress reports whether a node could not start because DNS fails and a fault has damaged its stored addresses.
+func (s *story) lacksAddress(at *storyServer, err error) bool {
+	if _, ok := errors.AsType[*net.DNSError](err); !ok || !s.isDisturbed(time.Now(), dnsFails) {
+		return false
+	}
+	s.history.mu.Lock()
+	defer s.history.mu.Unlock()
+	return slices.ContainsFunc(s.faults, func(f *fault) bool { return strings.HasSuffix(f.name, " "+string(at.ID)+"/addresses.json") })
 }
 
 // kill ends the node's process without notice. With cutPower, the machine also loses what it has not synced.

@@ -42,7 +42,7 @@ func main() {
 	flag.StringVar(&o.run, "run", "", "run only the tests that match this `pattern`")
 	flag.StringVar(&o.skip, "skip", "", "leave out the tests that match this `pattern`")
 	flag.StringVar(&o.schedule, "schedule", "", "the schedule, a `number`; a sweep starts here (default 1, or a new one in a sweep)")
-	flag.StringVar(&o.seed, "seed", "", "the `number` for ROTUNDA_SEED; a sweep uses the schedule")
+	flag.StringVar(&o.seed, "seed", "", "the `number` for ROTUNDA_SEED; a sweep uses the schedule by default")
 	flag.IntVar(&o.same, "same", 1, "run each test this many times, and fail unless all runs switch goroutines in the same way")
 	flag.IntVar(&o.rounds, "rounds", 0, "sweep through this many seeds and schedules")
 	flag.DurationVar(&o.sweep, "for", 0, "sweep through new seeds and schedules for this `duration`")
