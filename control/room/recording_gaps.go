@@ -60,13 +60,18 @@ func (s *State) trackBreaks(e Event) {
 // SettledUnmixed is the reason of the EventSettled that records a ReportUnmixed. Earlier releases ignore that event.
 const SettledUnmixed = "unmixed"
 
-// ReportUnmixed reports that a node has played a speaker to its listeners while it was cut off from the home and the standby.
+// reportDelayMax is how long a ReportUnmixed may take to reach the log. A longer delay is treated as a step of the clock.
+const reportDelayMax = 2 * time.Second
+
+// ReportUnmixed reports that a node that was cut off has played a speaker whom no node may have recorded.
 type ReportUnmixed struct {
 	User        rotunda.UserID
 	Node        rotunda.NodeID
 	From, Until time.Time
+	// Age is the monotonic time since Until. It extends the period if the log's clock was stepped forward and the node has missed that.
+	Age time.Duration `json:",omitzero"`
 	// Stopped is the time at which recording was stopped in the reporting node's state, or zero. The report is discarded if recording
-	// has not started since then.
+	// has not restarted, or has never started.
 	Stopped time.Time `json:",omitzero"`
 }
 
@@ -79,6 +84,9 @@ func (c ReportUnmixed) decide(d *draft) error {
 		return fmt.Errorf("node: %w: %v", ErrInvalid, err)
 	}
 	e := Event{Type: EventSettled, Reason: SettledUnmixed, Node: c.Node, SSRC: d.SSRC(c.User), From: c.From, Until: c.Until}
+	if until := d.now.Add(-c.Age).UTC(); until.Sub(c.Until) > reportDelayMax {
+		e.Until = until
+	}
 	if !d.Recording.Since.Equal(c.Stopped) && d.HasConsented(c.User) && d.lacksUnmixed(e) {
 		d.emit(e)
 	}

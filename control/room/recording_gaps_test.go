@@ -80,6 +80,17 @@ func TestBreaks(t *testing.T) {
 	}
 }
 
+func TestReportFromANodeThatMissedAClockStep(t *testing.T) {
+	s, until := after(t, "ada create Tides", "ada record").state, time.Unix(2e9, 0).UTC()
+	report := ReportUnmixed{User: "ada", Node: "e1", From: until.Add(-time.Second), Until: until, Age: time.Minute}
+	for step, want := range map[time.Duration]time.Time{-time.Hour: until, 0: until, reportDelayMax: until, time.Hour: until.Add(time.Hour)} {
+		events, err := s.Decide(until.Add(report.Age+step), Actor{System: true}, report)
+		if err != nil || len(events) != 1 || !events[0].From.Equal(report.From) || !events[0].Until.Equal(want) {
+			t.Errorf("after a step of %v: %+v (%v), want a period that ends at %v", step, events, err, want)
+		}
+	}
+}
+
 // A room without a standby takes refuge at its host's node, even if that is an edge.
 func TestTimeAtAnEdgeIsARecovery(t *testing.T) {
 	s, now := after(t, "ada create Tides", "ada record", "ada unmute ada", "ada publish n1").state, time.Unix(2e9, 0).UTC()

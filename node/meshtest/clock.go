@@ -13,6 +13,9 @@ import (
 // LeapClock adds d to the wall clock by which the node's data expires. The change outlasts a restart.
 func (n *Node) LeapClock(d time.Duration) { n.leap.Add(int64(d)) }
 
+// StepClock adds d to the wall clock of the node's machine. It has an effect only with Options.OnHardware and tools/replay.
+func (n *Node) StepClock(d time.Duration) { n.hardware.Clock += int64(d) }
+
 // SkipGrace restarts n as if it had run for expiry.Grace since its last start, which would take too much CPU time.
 func (m *Mesh) SkipGrace(n *Node) *Node {
 	m.Stop(n)

@@ -70,11 +70,10 @@ type Mesh struct {
 	nodes []*Node
 	stops []func() // of the Servers
 
-	logRegion  rotunda.Region
-	onHardware bool // startNode runs each node on its replay.Machine
-	seed       uint64
-	output     io.Writer                        // for logs
-	shared     map[rotunda.Region]clientMachine // see sharedMachine
+	logRegion rotunda.Region
+	seed      uint64
+	output    io.Writer                        // for logs
+	shared    map[rotunda.Region]clientMachine // see sharedMachine
 
 	mu       sync.Mutex // guards what follows
 	losses   []*loss
@@ -133,6 +132,8 @@ type Options struct {
 	Stalls Stalls
 	// DualStack gives every machine an IPv6 address too. Names resolve to both addresses.
 	DualStack bool
+	// OnHardware runs each node on its replay.Machine, whose clock and processor can fail.
+	OnHardware bool
 }
 
 // Start starts one node for each of the regions, which may repeat, and returns when all are ready and know each other.
@@ -248,7 +249,7 @@ func (m *Mesh) startNode(id rotunda.NodeID, region rotunda.Region, on *machine) 
 			m.t.Errorf("%s stopped with an error: %v", n.ID, err)
 		}
 	}
-	if m.onHardware {
+	if m.opts.OnHardware {
 		replay.On(&n.hardware, func() { go run() })
 	} else {
 		go run()

@@ -51,7 +51,7 @@ func startWide(t *testing.T, s shape, atCores prices) *wideMesh {
 			}
 		},
 	}, w.region(0))
-	w.output, w.onHardware = logs, true
+	w.output, w.opts.OnHardware = logs, true
 	for i := range s.cores {
 		w.addNode(w.region(i*s.regions/s.cores), false)
 	}

@@ -45,7 +45,7 @@ func (r *server) trackUnmixed(view desired.Room) {
 	for _, s := range view.Speakers {
 		_, open := u.since[s.User]
 		unrecorded := view.Unmixed || open && u.lingers || u.noLog && (!recording.On || !r.state.HasConsented(s.User))
-		if unrecorded && view.Live && s.Node == r.cfg.Node && !s.Muted {
+		if unrecorded && view.Live && s.Node == r.cfg.Node && !s.Muted && s.Language == "" {
 			audible[s.User] = now.Add(-ingest.LiveMax) // frames that a stall has delayed are played too
 		}
 	}
@@ -59,24 +59,30 @@ func (r *server) trackUnmixed(view desired.Room) {
 	u.since, u.stopped = audible, stopped
 }
 
-// reportUnmixed writes a period to the log, as soon as that is available. The caller holds r.mu.
+// reportUnmixed writes a period that has just ended to the log, as soon as that is available. The caller holds r.mu.
 func (r *server) reportUnmixed(report room.ReportUnmixed) {
 	r.unrecorded.waiting++
-	recorded := !r.state.Recording.Since.IsZero()
+	ended, recorded := time.Now(), !r.state.Recording.Since.IsZero()
 	certain := recorded && r.state.HasConsented(report.User) && report.Stopped.IsZero()
+	write := func(ctx context.Context) error {
+		report.Age = time.Since(ended)
+		_, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, report)
+		return err
+	}
 	r.cfg.Tasks.Start(func(ctx context.Context) {
 		defer r.Retain()()
-		for !certain && !r.cfg.Control.Available() && wait.Sleep(ctx, unmixedRetry) { // an offline decision would discard the report
-			continue
-		}
+		stored := certain && !r.cfg.Control.Available() && write(ctx) == nil // an offline decision survives a restart
+		err := control.ErrUnavailable
 		for {
-			_, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, report)
+			if r.cfg.Control.Available() { // only the log knows the consents, the starts and the time
+				err = write(ctx)
+			}
 			if retry := errors.Is(err, control.ErrUnavailable) || errors.Is(err, control.ErrUnknownOutcome); !retry || !wait.Sleep(ctx, unmixedRetry) {
-				if err != nil && recorded {
-					r.cfg.Logger.Warn("cannot report audio that the recording may lack", "room", r.id, "user", report.User, "error", err)
-				}
 				break
 			}
+		}
+		if err != nil && recorded && !stored {
+			r.cfg.Logger.Warn("cannot report audio that the recording may lack", "room", r.id, "user", report.User, "error", err)
 		}
 		r.mu.Lock()
 		defer r.mu.Unlock()

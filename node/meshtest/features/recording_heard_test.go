@@ -48,7 +48,7 @@ type edgeRoom struct {
 
 func startEdgeRoom(t *testing.T) edgeRoom {
 	t.Helper()
-	m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording}, "us-east")
+	m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording, OnHardware: true}, "us-east")
 	r := edgeRoom{Mesh: m, core: m.Nth(0), edge: m.AddEdge("eu-west"), host: m.Nth(0).Guest("ada")}
 	r.id = r.host.CreateRoom()
 	r.path = api.RoomPath(r.id, "/recording")
@@ -186,6 +186,32 @@ func TestSpeechAtANodeThatMissedTheStartIsAGap(t *testing.T) {
 	}
 }
 
+// An interpreter is not heard on the floor, so their outage leaves no gap there.
+func TestCutOffInterpreterIsNoGapOnTheFloor(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording}, "us-east")
+		core, edge := m.Nth(0), m.AddEdge("eu-west")
+		ada, ivy := core.Guest("ada"), core.Guest("ivy")
+		room := ada.CreateRoom()
+		ada.Speak(room, 440)
+		ada.Expect(http.StatusOK, "PUT", api.RoomPath(room, "/languages/pt-BR"), "")
+		ivy.JoinStage(room, ada)
+		ada.Expect(http.StatusOK, "PUT", api.RoomPath(room, "/interpreters/"+ivy.ID()), `{"language":"pt-BR"}`)
+		ivy.Expect(http.StatusOK, "PUT", api.RoomPath(room, "/recording/agreement"), "")
+		ivy.At(edge).Speak(room, 700)
+		ada.AwaitSpeaker(room, ivy)
+		heal := m.LoseFrom(core, []*meshtest.Node{edge}, 1)
+		ada.Expect(http.StatusOK, "POST", api.RoomPath(room, "/recording"), "")
+		time.Sleep(20 * time.Second)
+		heal()
+		time.Sleep(time.Minute) // a wrong report would arrive in this time
+		if gaps := endWithGaps(t, ada, room); len(gaps) > 0 {
+			t.Errorf("the gaps are %v, want none", gaps)
+		}
+	})
+}
+
 // Recording is suspended when a speaker's edge is cut off. It resumes meanwhile, and the replay names what the edge has played since.
 func TestSpeechAtAnEdgeThatMissedTheResumptionIsAGap(t *testing.T) {
 	t.Parallel()
@@ -225,6 +251,8 @@ func TestGapsOfACutOffEdgeFollowTheRecording(t *testing.T) {
 		"start stop cut start stop",
 		"start stop cut start stop start",
 		"start stop cut start stop start stop end",
+		"start cut stop step start stop",
+		"start stop partition step start stop",
 		"start partition stop",
 		"start partition stop start stop start",
 		"partition start stop start",
@@ -249,14 +277,16 @@ func TestGapsOfACutOffEdgeFollowTheRecording(t *testing.T) {
 					}
 				case "start":
 					if r.host.Expect(http.StatusOK, "POST", r.path, ""); heal != nil {
-						want = append(want, store.Gap{From: time.Now().Add(rooms.RecordAfter)})
+						want = append(want, store.Gap{From: recordingOf(t, r.host, r.id).Since.Add(rooms.RecordAfter)})
 					}
 					on = true
 				case "stop":
 					if r.host.Expect(http.StatusOK, "DELETE", r.path, ""); heal != nil {
-						want[len(want)-1].Until = time.Now()
+						want[len(want)-1].Until = recordingOf(t, r.host, r.id).Since
 					}
 					on = false
+				case "step":
+					r.core.StepClock(time.Minute)
 				case "end":
 					r.host.EndRoom(r.id)
 					ended = true

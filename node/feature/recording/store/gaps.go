@@ -333,18 +333,20 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 	return f.room.editGaps(all)
 }
 
-// outsideBreaks returns the parts of g, which is in h, during which the room was to be recorded. A break could hide a gap if the log's clock
-// was set back. Breaks are therefore ignored after a holder has noted such a step, and so is one that begins while the speaker is recorded.
+// outsideBreaks removes the breaks from the gap g in the hole h. A break that begins too early would hide missing audio. If a clock was set
+// back, a break therefore begins at its latest possible time. It is ignored if the speaker has packets from after that time.
 func (f *gapFinder) outsideBreaks(g Period, h hole, losses []loss) (parts []Period) {
-	if slices.ContainsFunc(losses, func(l loss) bool { return l.Kind == ahead }) {
-		return []Period{g}
-	}
 	for _, b := range f.room.Breaks {
 		p := Period{b.From.UnixMicro(), g.Until}
+		for _, l := range losses {
+			if at, ok := l.shift(b.From, losses); ok {
+				p.From = max(p.From, at.UnixMicro())
+			}
+		}
 		if !b.Until.IsZero() {
 			p.Until = min(p.Until, b.Until.Add(f.room.RecordAfter).UnixMicro())
 		}
-		if misplaced := h.before.origin != 0 && h.before.origin > b.From.Add(recoveryLead).UnixMicro(); !misplaced && max(p.From, g.From) < p.Until {
+		if early := h.before.origin != 0 && h.before.origin > p.From+recoveryLead.Microseconds(); !early && max(p.From, g.From) < p.Until {
 			parts, g.From = append(parts, Period{g.From, p.From}), p.Until
 		}
 	}
@@ -356,10 +358,11 @@ func (f *gapFinder) outsideBreaks(g Period, h hole, losses []loss) (parts []Peri
 func withLeads(logged []room.Recovery, losses []loss) []room.Recovery {
 	all := slices.Clone(logged)
 	for _, l := range losses {
-		lead := time.Duration(l.Lead) * time.Microsecond
 		for i, r := range logged {
-			switch r.At = r.At.Add(lead); {
-			case l.Kind != ahead || r.Unmixed || r.At.Add(recoveryLead).UnixMicro() < l.From || l.hasEnded(r.At, losses):
+			at, ok := l.shift(r.At, losses)
+			lead := at.Sub(r.At)
+			switch r.At = at; {
+			case !ok || r.Unmixed:
 			case !r.Suspended:
 				all = append(all, r)
 			case r.At.After(all[i].At):
@@ -373,9 +376,11 @@ func withLeads(logged []room.Recovery, losses []loss) []room.Recovery {
 	return all
 }
 
-// hasEnded reports whether a clock correction reduced l's lead before at, which is a time on the room's timeline.
-func (l loss) hasEnded(at time.Time, losses []loss) bool {
-	return slices.ContainsFunc(losses, func(next loss) bool {
+// shift adds l's lead to a time in the log, and reports whether that lead was in effect at the resulting time on the room's timeline.
+// A clock correction ends a lead.
+func (l loss) shift(logged time.Time, losses []loss) (at time.Time, ok bool) {
+	at = logged.Add(time.Duration(l.Lead) * time.Microsecond)
+	return at, l.Kind == ahead && at.Add(recoveryLead).UnixMicro() >= l.From && !slices.ContainsFunc(losses, func(next loss) bool {
 		return next.Kind == ahead && next.Lead < l.Lead && next.From > l.From && next.From < at.UnixMicro()
 	})
 }

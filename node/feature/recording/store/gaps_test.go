@@ -254,7 +254,7 @@ func TestGapsThatNoRecorderNotices(t *testing.T) {
 	}
 }
 
-func TestBreaksAreNoGaps(t *testing.T) {
+func TestBreaksAreNotGaps(t *testing.T) {
 	at := func(frame int) time.Time { return time.UnixMicro(frames(frame, frame).From) }
 	var packets []segment.Packet
 	for n := range 500 {
@@ -276,7 +276,11 @@ func TestBreaksAreNoGaps(t *testing.T) {
 		},
 		"a stop that is dated before recorded speech": {[]room.Break{{From: at(100)}}, nil, []Period{frames(500, 2000)}},
 		"a stop after the clock was set back": {
-			[]room.Break{{From: at(700)}}, []loss{{Kind: ahead, Period: frames(600, 601), Lead: 10e6}}, []Period{frames(500, 2000)},
+			[]room.Break{{From: at(700)}}, []loss{{Kind: ahead, Period: frames(600, 601), Lead: 10e6}}, []Period{frames(500, 1200)},
+		},
+		"a stop after the clock was corrected": {
+			[]room.Break{{From: at(700)}}, []loss{{Kind: ahead, Period: frames(100, 101), Lead: 10e6}, {Kind: ahead, Period: frames(300, 301)}},
+			[]Period{frames(500, 700)},
 		},
 	} {
 		sources := []segment.Source{{Track: segment.Track{SSRC: 1, Epoch: 1}, Read: func() ([]segment.Packet, error) { return packets, nil }}}

@@ -114,7 +114,7 @@ type Room struct {
 	Owner rotunda.UserID // the host whose share of the build queues the room uses
 
 	Recoveries  []room.Recovery // where audio may be missing
-	Breaks      []room.Break    // where none was to be recorded
+	Breaks      []room.Break    // the periods in which recording was off
 	RecordAfter time.Duration   // from the announcement of a recording to its first packet
 
 	TrimStart, TrimEnd time.Time     // the trim points; zero: not trimmed
