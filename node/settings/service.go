@@ -24,7 +24,9 @@ const (
 	rowKey = "settings"
 	// syncEvery is how often a node looks for a change of which it was not notified. After an error, it retries sooner.
 	syncEvery, retryFirst = time.Minute, time.Second
-	logTimeout            = 5 * time.Second
+	// retryWanted is the longest pause between two attempts to get a version that a command has waited for.
+	retryWanted = 10 * time.Second
+	logTimeout  = 5 * time.Second
 	// settleTime exceeds the usual pause between two steps of a command.
 	settleTime = 20 * time.Second
 	// gracePeriod delays the report of a failing sync, and the fallback in keepLogTrust.
@@ -163,10 +165,15 @@ func (s *Service) Run(ctx context.Context) error {
 			fallthrough
 		default:
 			s.failure.Store(&failure{last.since, err})
-			pause = backoff.Next()
+			if pause = backoff.Next(); s.lacksWanted() {
+				pause = min(pause, retryWanted)
+			}
 		}
 	}
 }
+
+// lacksWanted reports whether a command has waited for a version that this node has not applied.
+func (s *Service) lacksWanted() bool { return s.wanted.Load().After(s.applied().Time) }
 
 // keepLogTrust makes the control log load changed CAs. That restarts its member, so `rotunda rotate` orders it for one node at a time.
 func (s *Service) keepLogTrust(ctx context.Context) {

@@ -106,7 +106,7 @@ func (s *Service) Problems() (all []string) {
 	add(p.refusal != "", "%s: fix the machine and restart the node, or run `rotunda config undo`", p.refusal)
 	add(p.err != "", "the settings are behind, at version %d: %s", applied.Version, p.err)
 	if f := s.failure.Load(); f != nil && p.err == "" {
-		overdue := time.Since(f.since) > gracePeriod || s.wanted.Load().After(applied.Time)
+		overdue := time.Since(f.since) > gracePeriod || s.lacksWanted()
 		add(overdue, "the settings may be behind, at version %d: %s", applied.Version, oneLine(f.err))
 	}
 	add(applied.Version > 0 && len(restart) > 0, "needs a restart for %s: run `rotunda restart --all`", strings.Join(restart, ", "))

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"rotunda/node"
 	"rotunda/node/config"
@@ -151,5 +152,26 @@ func TestConcurrentEdits(t *testing.T) {
 		wantErrorText(t, m.Edit(ctx, seen.Values, config.Values{"limits.speakers": "8"}), fmt.Sprint("version ", seen.Version+1))
 		noError(t, m.Edit(ctx, seen.Values, config.Values{"limits.players": "9"}))
 		wantErrorText(t, m.Set(ctx, config.Values{"branding.terms": "https://ada:xxxxx@example.org"}), "placeholder")
+	})
+}
+
+// A node cannot store new settings for a long time. It applies them soon after the repair, although its retries have slowed down.
+func TestSettingsArriveSoonAfterADiskIsRepaired(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := startSite(t, 2, 0)
+		other := s.cores[1].Node()
+		obstacle := filepath.Join(other.Data, "mesh", "settings.json.next")
+		for i := range 3 {
+			noError(t, os.MkdirAll(filepath.Join(obstacle, "directory"), 0o700))
+			wantErrorText(t, s.cores[0].Operate().Set(t.Context(), config.Values{"branding.name": fmt.Sprint("Name ", i)}), "has not applied")
+			time.Sleep(time.Minute + time.Duration(i)*20*time.Second)
+			received := other.Logged("received the mesh's settings")
+			noError(t, os.RemoveAll(obstacle))
+			time.Sleep(11 * time.Second)
+			if other.Logged("received the mesh's settings") == received {
+				t.Fatal("the node has not applied the settings 11 s after the repair")
+			}
+		}
 	})
 }
