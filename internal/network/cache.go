@@ -128,8 +128,10 @@ func (c *Cache) Run(ctx context.Context) error {
 		case <-c.changed:
 			unsaved = true
 		case <-tick.C:
-			b, _ := os.ReadFile(c.cfg.File) // an unreadable file is replaced too
-			unsaved = unsaved || !bytes.Equal(b, c.saved)
+			if b, _ := os.ReadFile(c.cfg.File); !unsaved && c.saved != nil && !bytes.Equal(b, c.saved) {
+				c.cfg.Logger.Warn("replacing a damaged or deleted address cache", "file", c.cfg.File)
+				unsaved = true
+			}
 		}
 		if unsaved {
 			err := c.save()
