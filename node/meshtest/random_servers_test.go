@@ -34,6 +34,8 @@ const (
 	meshAge = 5 * time.Hour
 	// restartDelay is RestartSec in the systemd unit.
 	restartDelay = 2 * time.Second
+	// addressRepairMax is how long a running node may take to replace a damaged addresses.json.
+	addressRepairMax = 6 * time.Second
 )
 
 // storyServer is a Server with a service manager, on a machine whose clock, processor and disk can fail.
@@ -97,6 +99,7 @@ func startStory(t *testing.T, seed uint64) *story {
 
 // manage runs a node, and starts it again after a fault or a failure, until ctx ends or the node has left the mesh.
 func (s *story) manage(ctx context.Context, at *storyServer) {
+	var ranUntil time.Time
 	for at.off.wait(ctx) == nil && ctx.Err() == nil && !at.removed.Load() {
 		process, stop := context.WithCancel(ctx)
 		exited, began := make(chan struct{}), time.Now()
@@ -107,10 +110,17 @@ func (s *story) manage(ctx context.Context, at *storyServer) {
 		if powerOn != nil {
 			powerOn()
 		}
+		stopped := make(chan time.Time, 1)
+		context.AfterFunc(process, func() { stopped <- time.Now() })
 		err := at.run(process)
 		ordered := process.Err() != nil || at.off.opened() != nil || errors.Is(err, drain.ErrRestart)
 		stop()
 		close(exited)
+		if _, lookup := errors.AsType[*net.DNSError](err); !lookup {
+			if end := <-stopped; end.Sub(began) > startMax+addressRepairMax {
+				ranUntil = end
+			}
+		}
 		switch {
 		case ordered:
 		case at.isLeaving() && err == nil:
@@ -118,7 +128,7 @@ func (s *story) manage(ctx context.Context, at *storyServer) {
 		case at.isLeaving() || err != nil && s.isDisturbed(began, diskFails):
 			s.logger().Info("story: a node has failed", "node", at.ID, "error", err)
 			wait.Sleep(ctx, restartDelay)
-		case s.lacksAddress(at, err):
+		case s.lacksAddress(at, ranUntil, err):
 			ended := s.record(&fault{faultKind: faultKind{name: "a node cannot find its address", cause: unreachable}, servers: []*storyServer{at}})
 			wait.Sleep(ctx, restartDelay)
 			ended()
@@ -129,14 +139,22 @@ func (s *story) manage(ctx context.Context, at *storyServer) {
 	}
 }
 
-// lacksAddress reports whether a node could not start because DNS fails and a fault has damaged its stored addresses.
-func (s *story) lacksAddress(at *storyServer, err error) bool {
-	if _, ok := errors.AsType[*net.DNSError](err); !ok || !s.isDisturbed(time.Now(), dnsFails) {
-		return false
-	}
+// lacksAddress reports whether a node could not start because its DNS fails and its stored addresses are damaged. The node must have
+// had no chance to replace the file before ranUntil, the last time at which it was running.
+func (s *story) lacksAddress(at *storyServer, ranUntil time.Time, err error) bool {
 	s.history.mu.Lock()
 	defer s.history.mu.Unlock()
-	return slices.ContainsFunc(s.faults, func(f *fault) bool { return strings.HasSuffix(f.name, " "+string(at.ID)+"/addresses.json") })
+	has := func(p period, match func(*fault) bool) bool {
+		return slices.ContainsFunc(s.faults, func(f *fault) bool { return slices.Contains(f.servers, at) && match(f) && f.effect().overlaps(p) })
+	}
+	_, lookup := errors.AsType[*net.DNSError](err)
+	if !lookup || !has(period{time.Now(), time.Now()}, func(f *fault) bool { return f.cause == dnsFails }) {
+		return false
+	}
+	hinders := func(f *fault) bool { return f.cause == diskFails || f.name == "pause" || f.name == "short of CPU" }
+	return has(period{s.began, time.Now()}, func(f *fault) bool {
+		return strings.HasSuffix(f.name, "/addresses.json") && (ranUntil.Sub(f.from) <= addressRepairMax || has(period{f.from, ranUntil}, hinders))
+	})
 }
 
 // kill ends the node's process without notice. With cutPower, the machine also loses what it has not synced.
