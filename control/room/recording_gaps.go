@@ -33,6 +33,8 @@ type Recovery struct {
 	Suspending bool `json:"suspending,omitempty"`
 	// Unmixed is set if a node played the speakers from Since until At, while no node that records received them.
 	Unmixed bool `json:"unmixed,omitempty"`
+	// Language is the speakers' interpretation channel, or empty for the floor. Only an Unmixed entry has one.
+	Language string `json:"language,omitempty"`
 }
 
 // A Break is a period in which the host had not started recording, or had stopped it. A suspension is not a break.
@@ -63,15 +65,19 @@ const SettledUnmixed = "unmixed"
 // reportDelayMax is how long a ReportUnmixed may take to reach the log. A longer delay is treated as a step of the clock.
 const reportDelayMax = 2 * time.Second
 
-// ReportUnmixed reports that a node that was cut off has played a speaker whom no node may have recorded.
+// reportLanguageMax bounds the language in a ReportUnmixed, whose channel may have been removed since.
+const reportLanguageMax = 64
+
+// ReportUnmixed reports that a speaker at a node that was cut off may have been heard without being recorded.
 type ReportUnmixed struct {
 	User        rotunda.UserID
+	Language    string `json:",omitzero"` // of an interpreter
 	Node        rotunda.NodeID
 	From, Until time.Time
-	// Age is the monotonic time since Until. It extends the period if the log's clock was stepped forward and the node has missed that.
+	// Age is the monotonic time since Until. It extends the period if the log's clock was stepped forward and the node missed the step.
 	Age time.Duration `json:",omitzero"`
 	// Stopped is the time at which recording was stopped in the reporting node's state, or zero. The report is discarded if recording
-	// has not restarted, or has never started.
+	// has not started since that time.
 	Stopped time.Time `json:",omitzero"`
 }
 
@@ -83,8 +89,17 @@ func (c ReportUnmixed) decide(d *draft) error {
 	if err := c.Node.Valid(); err != nil {
 		return fmt.Errorf("node: %w: %v", ErrInvalid, err)
 	}
-	e := Event{Type: EventSettled, Reason: SettledUnmixed, Node: c.Node, SSRC: d.SSRC(c.User), From: c.From, Until: c.Until}
-	if until := d.now.Add(-c.Age).UTC(); until.Sub(c.Until) > reportDelayMax {
+	if len(c.Language) > reportLanguageMax {
+		return fmt.Errorf("language: %w", ErrInvalid)
+	}
+	e := Event{Type: EventSettled, Reason: SettledUnmixed, Node: c.Node, SSRC: d.SSRC(c.User), Language: c.Language, From: c.From, Until: c.Until}
+	until := d.now.Add(-c.Age).UTC()
+	for _, b := range d.Recording.Breaks {
+		if b.Until.Sub(d.now) > reportDelayMax { // the clock was ahead at this start, and the room's timeline still is
+			until = slices.MaxFunc([]time.Time{until, b.Until.Add(c.Until.Sub(c.From))}, time.Time.Compare)
+		}
+	}
+	if until.Sub(c.Until) > reportDelayMax {
 		e.Until = until
 	}
 	if !d.Recording.Since.Equal(c.Stopped) && d.HasConsented(c.User) && d.lacksUnmixed(e) {
@@ -96,7 +111,7 @@ func (c ReportUnmixed) decide(d *draft) error {
 // A report follows a partition, so the log is often unavailable. As an offline decision, it survives a restart.
 func init() {
 	declareRestriction[ReportUnmixed](restriction{event: EventSettled, applies: func(s *State, e Event, out *Event) bool {
-		out.Node, out.SSRC, out.From, out.Until = e.Node, e.SSRC, e.From, e.Until
+		out.Node, out.SSRC, out.Language, out.From, out.Until = e.Node, e.SSRC, e.Language, e.From, e.Until
 		return e.Reason == SettledUnmixed && s.lacksUnmixed(e)
 	}})
 }
@@ -104,7 +119,7 @@ func init() {
 // lacksUnmixed reports whether e has a valid period that no earlier report covers.
 func (s *State) lacksUnmixed(e Event) bool {
 	return e.SSRC != 0 && e.From.Before(e.Until) && !slices.ContainsFunc(s.Recording.Recoveries, func(r Recovery) bool {
-		return r.Unmixed && r.Speakers[0] == e.SSRC && !r.Since.After(e.From) && !r.At.Before(e.Until)
+		return r.Unmixed && r.Language == e.Language && slices.Contains(r.Speakers, e.SSRC) && !r.Since.After(e.From) && !r.At.Before(e.Until)
 	})
 }
 
@@ -114,7 +129,7 @@ func (s *State) trackRecoveries(e Event) {
 		s.Recording.addRecovery(Recovery{At: e.At, Since: s.Recording.Since, Suspended: true})
 	}
 	if e.Type == EventSettled && e.Reason == SettledUnmixed {
-		s.Recording.addRecovery(Recovery{At: e.Until, Since: e.From, Speakers: []rotunda.SSRC{e.SSRC}, Unmixed: true})
+		s.Recording.addRecovery(Recovery{At: e.Until, Since: e.From, Speakers: []rotunda.SSRC{e.SSRC}, Unmixed: true, Language: e.Language})
 	}
 	if s.Recording.On && s.Phase == Live && s.Edges.Has(s.Home) && (e.Type == EventHomed || e.Type == EventEnded) {
 		s.trackEdgeHome(e.At)
@@ -158,18 +173,38 @@ func (s *State) trackEdgeHome(until time.Time) {
 }
 
 // addRecovery appends to r.Recoveries. When the list is full, it first drops the entries whose gaps a recorder notices too.
-// Only the log knows of suspensions, so they are merged instead of dropped.
+// Only the log records unmixed speech and suspensions, so those entries are merged instead of dropped.
 func (r *Recording) addRecovery(added Recovery) {
 	all := append(slices.Clone(r.Recoveries), added)
 	if len(all) > recoveriesMax {
 		i := slices.IndexFunc(all, func(r Recovery) bool { return !r.Suspended && !r.Unmixed })
 		if i < 0 {
-			i = slices.IndexFunc(all, func(r Recovery) bool { return !r.Suspended })
-		}
-		if i < 0 {
-			i, all[1].Since = 0, all[0].Since
+			i = mergeOldest(all)
 		}
 		all = slices.Delete(all, i, i+1)
 	}
 	r.Recoveries = all
+}
+
+// mergeOldest extends an entry to cover an earlier one of the same kind, and returns the index of the earlier one. It prefers unmixed
+// speech, because such an entry is a gap only where packets are missing. It returns 0 if no two entries have the same kind.
+func mergeOldest(all []Recovery) int {
+	for _, unmixed := range []bool{true, false} {
+		for i, old := range all {
+			j := slices.IndexFunc(all[i+1:], func(r Recovery) bool { return r.Unmixed == unmixed && r.Language == old.Language })
+			if old.Unmixed != unmixed || j < 0 {
+				continue
+			}
+			r := &all[i+1+j]
+			if !unmixed || old.Since.Before(r.Since) {
+				r.Since = old.Since
+			}
+			if unmixed && old.At.After(r.At) {
+				r.At = old.At
+			}
+			r.Speakers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Speakers, r.Speakers))))
+			return i
+		}
+	}
+	return 0
 }

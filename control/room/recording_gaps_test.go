@@ -89,6 +89,25 @@ func TestReportFromANodeThatMissedAClockStep(t *testing.T) {
 			t.Errorf("after a step of %v: %+v (%v), want a period that ends at %v", step, events, err, want)
 		}
 	}
+	s.Recording.Breaks = []Break{{Until: until.Add(time.Hour)}}
+	events, err := s.Decide(until.Add(report.Age), Actor{System: true}, report)
+	if want := until.Add(time.Hour + time.Second); err != nil || len(events) != 1 || !events[0].Until.Equal(want) {
+		t.Errorf("after a start with a clock that was ahead: %+v (%v), want a period that ends at %v", events, err, want)
+	}
+}
+
+func TestFullListKeepsAllUnmixedSpeech(t *testing.T) {
+	s, start := after(t, "ada create Tides", "ada record").state, time.Unix(2e9, 0).UTC()
+	var reports []Event
+	for i := range 3 * recoveriesMax {
+		from := start.Add(time.Duration(i*37%100) * time.Minute) // reports arrive out of order
+		e := Event{Type: EventSettled, Reason: SettledUnmixed, SSRC: rotunda.SSRC(1 + i%5), From: from, Until: from.Add(time.Second)}
+		e.Seq, e.Language = s.Seq+1, []string{"", "", "fr"}[i%3]
+		fold(s, []Event{e})
+		if reports = append(reports, e); slices.ContainsFunc(reports, s.lacksUnmixed) || len(s.Recording.Recoveries) > recoveriesMax {
+			t.Fatalf("after %d reports, the recoveries are %+v; want at most %d that cover them", i+1, s.Recording.Recoveries, recoveriesMax)
+		}
+	}
 }
 
 // A room without a standby takes refuge at its host's node, even if that is an edge.

@@ -128,7 +128,7 @@ func (r *server) evacuate(e *Evacuation) {
 		return
 	}
 	side := r.side()
-	if r.unmixed != side.Unmixed(desiredRoom(r.state)) || r.unrecorded.noLog == side.Log {
+	if r.unmixed != side.Unmixed(desiredRoom(r.state)) || r.unrecorded.outage != outageOf(side, r.state) {
 		r.reconcile()
 	}
 	if !side.Isolated {

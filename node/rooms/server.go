@@ -217,7 +217,7 @@ func (r *server) advance(s *room.State) {
 func (r *server) reconcile() {
 	r.suspendDropped()
 	side := r.side()
-	r.unmixed, r.unrecorded.noLog = side.Unmixed(desiredRoom(r.state)), !side.Log
+	r.unmixed, r.unrecorded.outage = side.Unmixed(desiredRoom(r.state)), outageOf(side, r.state)
 	view := r.view()
 	r.dropBackstageStreams(view)
 	r.silence(view)

@@ -20,40 +20,54 @@ const (
 	unmixedRetry = time.Second
 )
 
-// unrecordedSpeech tracks the speakers whom this node plays unmixed. Only the home and the standby record, so only this node knows
-// that the replay lacks what its listeners heard. While it has no log, it also tracks the speakers who are not being recorded,
-// because it would miss their consent or a start of the recording. It is guarded by server.mu.
+// unrecordedSpeech tracks this node's speakers while it reaches neither the home nor the standby. Only those nodes record, but listeners
+// at any node on this side may hear the speakers unmixed. While the log is unavailable, it also tracks the speakers who are not being
+// recorded, because this node would miss their consent or a start of the recording. It is guarded by server.mu.
 type unrecordedSpeech struct {
-	since   map[rotunda.UserID]time.Time // on the room's timeline
+	since   map[channelSpeaker]time.Time // on the room's timeline
 	stopped time.Time                    // see room.ReportUnmixed; it applies to all open periods
 	waiting int                          // reports
-	noLog   bool                         // the log was unavailable at the last update
+	outage  outage                       // at the last update
 	lingers bool                         // listeners hear the speakers' own streams until the program arrives
+}
+
+// channelSpeaker is a speaker on the floor or in an interpretation channel.
+type channelSpeaker struct {
+	user     rotunda.UserID
+	language string
+}
+
+// outage holds what a node cannot reach.
+type outage struct{ homes, log bool }
+
+func outageOf(side desired.Side, s *room.State) outage {
+	return outage{homes: side.LacksHomes(desiredRoom(s)), log: !side.Log}
 }
 
 // trackUnmixed starts and ends the periods of unrecorded speech. The caller holds r.mu.
 func (r *server) trackUnmixed(view desired.Room) {
 	u := &r.unrecorded
-	if !view.Unmixed && !u.noLog && len(u.since) == 0 {
+	if u.outage == (outage{}) && len(u.since) == 0 {
 		return
 	}
-	now, audible := r.timeline.at(time.Now()), map[rotunda.UserID]time.Time{}
+	now, audible := r.timeline.at(time.Now()), map[channelSpeaker]time.Time{}
 	recording, stopped := &r.state.Recording, time.Time{}
 	if !recording.On && !recording.Suspended {
 		stopped = recording.Since
 	}
 	for _, s := range view.Speakers {
-		_, open := u.since[s.User]
-		unrecorded := view.Unmixed || open && u.lingers || u.noLog && (!recording.On || !r.state.HasConsented(s.User))
-		if unrecorded && view.Live && s.Node == r.cfg.Node && !s.Muted && s.Language == "" {
-			audible[s.User] = now.Add(-ingest.LiveMax) // frames that a stall has delayed are played too
+		speaker := channelSpeaker{s.User, s.Language}
+		_, open := u.since[speaker]
+		unrecorded := u.outage.homes || open && u.lingers || u.outage.log && (!recording.On || !r.state.HasConsented(s.User))
+		if unrecorded && view.Live && s.Node == r.cfg.Node && !s.Muted {
+			audible[speaker] = now.Add(-ingest.LiveMax) // frames that a stall has delayed are played too
 		}
 	}
-	for user, since := range u.since {
-		if _, continues := audible[user]; continues && stopped.Equal(u.stopped) || u.waiting >= unmixedReportsMax {
-			audible[user] = since
+	for s, since := range u.since {
+		if _, continues := audible[s]; continues && stopped.Equal(u.stopped) || u.waiting >= unmixedReportsMax {
+			audible[s] = since
 		} else {
-			r.reportUnmixed(room.ReportUnmixed{User: user, Node: r.cfg.Node, From: since, Until: now, Stopped: u.stopped})
+			r.reportUnmixed(room.ReportUnmixed{User: s.user, Language: s.language, Node: r.cfg.Node, From: since, Until: now, Stopped: u.stopped})
 		}
 	}
 	u.since, u.stopped = audible, stopped
@@ -74,7 +88,7 @@ func (r *server) reportUnmixed(report room.ReportUnmixed) {
 		stored := certain && !r.cfg.Control.Available() && write(ctx) == nil // an offline decision survives a restart
 		err := control.ErrUnavailable
 		for {
-			if r.cfg.Control.Available() { // only the log knows the consents, the starts and the time
+			if r.cfg.Control.Available() { // the local state may lack a consent, a start or a clock step
 				err = write(ctx)
 			}
 			if retry := errors.Is(err, control.ErrUnavailable) || errors.Is(err, control.ErrUnknownOutcome); !retry || !wait.Sleep(ctx, unmixedRetry) {

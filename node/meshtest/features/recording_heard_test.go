@@ -186,8 +186,31 @@ func TestSpeechAtANodeThatMissedTheStartIsAGap(t *testing.T) {
 	}
 }
 
-// An interpreter is not heard on the floor, so their outage leaves no gap there.
-func TestCutOffInterpreterIsNoGapOnTheFloor(t *testing.T) {
+// A speaker's edge is not isolated, but reaches neither the home nor the standby. It reports that time, because an isolated node could
+// play the speaker. The replay has no gap, because other nodes have relayed the audio.
+func TestEdgeThatReachesNoRecorderReportsItsSpeaker(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording}, "us-east", "eu-west", "ap-south", "ap-south", "ap-south")
+		edge, ada, bob := m.AddEdge("us-west"), m.Nth(0).Guest("ada"), m.Nth(0).Guest("bob")
+		room := ada.CreateRoomWithStandby(m.Nth(1))
+		ada.Expect(http.StatusOK, "POST", api.RoomPath(room, "/recording"), "")
+		bob.JoinStage(room, ada)
+		bob.Expect(http.StatusOK, "PUT", api.RoomPath(room, "/recording/agreement"), "")
+		bob.At(edge).Speak(room, 880)
+		m.Await("the home records", func() bool { return len(recordedPackets(t, room, m.Nth(0))) >= 150 })
+		heal := m.LoseFrom(edge, m.Nodes()[:2], 1)
+		time.Sleep(15 * time.Second)
+		heal()
+		awaitUnmixedReport(m)
+		if gaps := endWithGaps(t, ada, room); len(gaps) > 0 {
+			t.Errorf("the gaps are %v, want none", gaps)
+		}
+	})
+}
+
+// An interpreter is not heard on the floor, so their outage is a gap only in their channel.
+func TestCutOffInterpreterIsAGapInTheChannel(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording}, "us-east")
@@ -201,14 +224,16 @@ func TestCutOffInterpreterIsNoGapOnTheFloor(t *testing.T) {
 		ivy.Expect(http.StatusOK, "PUT", api.RoomPath(room, "/recording/agreement"), "")
 		ivy.At(edge).Speak(room, 700)
 		ada.AwaitSpeaker(room, ivy)
-		heal := m.LoseFrom(core, []*meshtest.Node{edge}, 1)
 		ada.Expect(http.StatusOK, "POST", api.RoomPath(room, "/recording"), "")
+		time.Sleep(10 * time.Second)
+		heal := m.LoseFrom(core, []*meshtest.Node{edge}, 1)
 		time.Sleep(20 * time.Second)
 		heal()
-		time.Sleep(time.Minute) // a wrong report would arrive in this time
+		awaitUnmixedReport(m)
 		if gaps := endWithGaps(t, ada, room); len(gaps) > 0 {
-			t.Errorf("the gaps are %v, want none", gaps)
+			t.Errorf("the floor's gaps are %v, want none", gaps)
 		}
+		meshtest.WantText(t, "the channel's index", ada.Expect(http.StatusOK, "GET", api.RoomPath(room, "/recording?lang=pt-BR"), ""), true, `"gaps"`)
 	})
 }
 
@@ -253,6 +278,8 @@ func TestGapsOfACutOffEdgeFollowTheRecording(t *testing.T) {
 		"start stop cut start stop start stop end",
 		"start cut stop step start stop",
 		"start stop partition step start stop",
+		"start stop partition step start back stop",
+		"start stop cut step start stop back",
 		"start partition stop",
 		"start partition stop start stop start",
 		"partition start stop start",
@@ -262,6 +289,7 @@ func TestGapsOfACutOffEdgeFollowTheRecording(t *testing.T) {
 			var (
 				heal      func()
 				want      []store.Gap
+				opened    time.Time // when the last gap began, on the test's clock
 				on, ended bool
 			)
 			for step := range strings.FieldsSeq(steps) {
@@ -273,20 +301,23 @@ func TestGapsOfACutOffEdgeFollowTheRecording(t *testing.T) {
 						heal = r.Partition(r.edge)
 					}
 					if on {
-						want = append(want, store.Gap{From: time.Now()})
+						want, opened = append(want, store.Gap{From: time.Now()}), time.Now()
 					}
 				case "start":
 					if r.host.Expect(http.StatusOK, "POST", r.path, ""); heal != nil {
 						want = append(want, store.Gap{From: recordingOf(t, r.host, r.id).Since.Add(rooms.RecordAfter)})
+						opened = time.Now().Add(rooms.RecordAfter)
 					}
 					on = true
 				case "stop":
 					if r.host.Expect(http.StatusOK, "DELETE", r.path, ""); heal != nil {
-						want[len(want)-1].Until = recordingOf(t, r.host, r.id).Since
+						want[len(want)-1].Until = want[len(want)-1].From.Add(time.Since(opened))
 					}
 					on = false
 				case "step":
 					r.core.StepClock(time.Minute)
+				case "back":
+					r.core.StepClock(-time.Minute)
 				case "end":
 					r.host.EndRoom(r.id)
 					ended = true

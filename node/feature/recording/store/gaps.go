@@ -315,14 +315,14 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 			all = append(all, f.withDelayed(f.suspension(r)))
 		}
 		for _, ssrc := range r.Speakers {
-			if !f.room.Speakers[ssrc] {
+			if !f.room.Speakers[ssrc] || r.Language != "" && r.Language != language {
 				continue
 			}
 			since := slices.MaxFunc([]time.Time{r.Since.Add(f.room.RecordAfter), f.room.ConsentedAt[ssrc]}, time.Time.Compare)
 			if r.Unmixed && r.Since.After(f.room.ConsentedAt[ssrc]) {
 				since = r.Since
 			}
-			for _, h := range f.holes(voice{ssrc: ssrc}) {
+			for _, h := range f.holes(voice{ssrc, r.Language}) {
 				all = append(all, f.outsideBreaks(recoveryGap(r, since, h), h, losses)...)
 				if at := r.At.UnixMicro(); f.lossesUnknown && r.Dropped && h.before.origin != 0 && h.contains(at) { // its recorder may have stopped
 					all = append(all, loss{Kind: interrupted, Period: Period{at - gapMin.Microseconds(), at}}.gapOf(h, f.room.EndedAt))
@@ -334,7 +334,7 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 }
 
 // outsideBreaks removes the breaks from the gap g in the hole h. A break that begins too early would hide missing audio. If a clock was set
-// back, a break therefore begins at its latest possible time. It is ignored if the speaker has packets from after that time.
+// back, a break therefore begins at its latest possible time. A break is ignored if the speaker has packets from after that time.
 func (f *gapFinder) outsideBreaks(g Period, h hole, losses []loss) (parts []Period) {
 	for _, b := range f.room.Breaks {
 		p := Period{b.From.UnixMicro(), g.Until}
