@@ -158,20 +158,22 @@ func TestConcurrentEdits(t *testing.T) {
 // A node cannot store new settings for a long time. It applies them soon after the repair, although its retries have slowed down.
 func TestSettingsArriveSoonAfterADiskIsRepaired(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s := startSite(t, 2, 0)
-		other := s.cores[1].Node()
-		obstacle := filepath.Join(other.Data, "mesh", "settings.json.next")
-		for i := range 3 {
+	for _, outage := range []time.Duration{60 * time.Second, 80 * time.Second, 100 * time.Second} {
+		meshtest.Scenario(t, outage.String(), func(t *testing.T) {
+			s := startSite(t, 2, 0)
+			s.wantAgreement()
+			synctest.Wait() // no node is writing
+			other := s.cores[1].Node()
+			obstacle := filepath.Join(other.Data, "mesh", "settings.json.next")
 			noError(t, os.MkdirAll(filepath.Join(obstacle, "directory"), 0o700))
-			wantErrorText(t, s.cores[0].Operate().Set(t.Context(), config.Values{"branding.name": fmt.Sprint("Name ", i)}), "has not applied")
-			time.Sleep(time.Minute + time.Duration(i)*20*time.Second)
+			wantErrorText(t, s.cores[0].Operate().Set(t.Context(), config.Values{"branding.name": "Tides"}), "has not applied")
+			time.Sleep(outage)
 			received := other.Logged("received the mesh's settings")
 			noError(t, os.RemoveAll(obstacle))
 			time.Sleep(11 * time.Second)
 			if other.Logged("received the mesh's settings") == received {
-				t.Fatal("the node has not applied the settings 11 s after the repair")
+				t.Error("the node has not applied the settings 11 s after the repair")
 			}
-		}
-	})
+		})
+	}
 }

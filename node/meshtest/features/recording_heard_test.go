@@ -192,7 +192,7 @@ func TestEdgeThatReachesNoRecorderReportsItsSpeaker(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording}, "us-east", "eu-west", "ap-south", "ap-south", "ap-south")
-		edge, ada, bob := m.AddEdge("us-west"), m.Nth(0).Guest("ada"), m.Nth(0).Guest("bob")
+		edge, ada, bob := m.AddEdge("ap-south"), m.Nth(0).Guest("ada"), m.Nth(0).Guest("bob")
 		room := ada.CreateRoomWithStandby(m.Nth(1))
 		ada.Expect(http.StatusOK, "POST", api.RoomPath(room, "/recording"), "")
 		bob.JoinStage(room, ada)
