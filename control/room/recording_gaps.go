@@ -31,7 +31,7 @@ type Recovery struct {
 	Suspended bool `json:"suspended,omitempty"`
 	// Suspending is set if a suspension began at At. The speakers' audio may have stopped reaching the recorders before that.
 	Suspending bool `json:"suspending,omitempty"`
-	// Unmixed is set if a node played the speakers from Since until At, while no node that records received them.
+	// Unmixed is set if listeners may have heard the speakers from Since until At, while no node recorded them.
 	Unmixed bool `json:"unmixed,omitempty"`
 	// Language is the speakers' interpretation channel, or empty for the floor. Only an Unmixed entry has one.
 	Language string `json:"language,omitempty"`
@@ -95,7 +95,7 @@ func (c ReportUnmixed) decide(d *draft) error {
 	e := Event{Type: EventSettled, Reason: SettledUnmixed, Node: c.Node, SSRC: d.SSRC(c.User), Language: c.Language, From: c.From, Until: c.Until}
 	until := d.now.Add(-c.Age).UTC()
 	for _, b := range d.Recording.Breaks {
-		if b.Until.Sub(d.now) > reportDelayMax { // the clock was ahead at this start, and the room's timeline still is
+		if b.Until.Sub(d.now) > reportDelayMax { // recording started while the clock was ahead, and the room's timeline is still ahead
 			until = slices.MaxFunc([]time.Time{until, b.Until.Add(c.Until.Sub(c.From))}, time.Time.Compare)
 		}
 	}
@@ -179,32 +179,42 @@ func (r *Recording) addRecovery(added Recovery) {
 	if len(all) > recoveriesMax {
 		i := slices.IndexFunc(all, func(r Recovery) bool { return !r.Suspended && !r.Unmixed })
 		if i < 0 {
-			i = mergeOldest(all)
+			i = mergeNearest(all)
 		}
 		all = slices.Delete(all, i, i+1)
 	}
 	r.Recoveries = all
 }
 
-// mergeOldest extends an entry to cover an earlier one of the same kind, and returns the index of the earlier one. It prefers unmixed
-// speech, because such an entry is a gap only where packets are missing. It returns 0 if no two entries have the same kind.
-func mergeOldest(all []Recovery) int {
-	for _, unmixed := range []bool{true, false} {
-		for i, old := range all {
-			j := slices.IndexFunc(all[i+1:], func(r Recovery) bool { return r.Unmixed == unmixed && r.Language == old.Language })
-			if old.Unmixed != unmixed || j < 0 {
+// mergeNearest extends an entry to cover an earlier one of the same kind, and returns the index of that one. A mute between the two may
+// then count as a gap, so it prefers unmixed speech of the same speakers, and the entries that are nearest in time. If no two entries have
+// the same kind, it returns 0, so that the oldest is dropped.
+func mergeNearest(all []Recovery) int {
+	var from, into int
+	var least []time.Duration
+	for j, b := range all {
+		for i, a := range all[:j] {
+			cost := []time.Duration{0, max(b.Since.Sub(a.At), a.Since.Sub(b.At))}
+			switch {
+			case a.Unmixed != b.Unmixed || a.Language != b.Language:
 				continue
+			case !a.Unmixed:
+				cost = []time.Duration{2} // the first two suspensions; a clock step makes their times incomparable
+			case !slices.Equal(a.Speakers, b.Speakers):
+				cost[0] = 1
 			}
-			r := &all[i+1+j]
-			if !unmixed || old.Since.Before(r.Since) {
-				r.Since = old.Since
+			if least == nil || slices.Compare(cost, least) < 0 {
+				from, into, least = i, j, cost
 			}
-			if unmixed && old.At.After(r.At) {
-				r.At = old.At
-			}
-			r.Speakers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Speakers, r.Speakers))))
-			return i
 		}
 	}
-	return 0
+	a, b := all[from], &all[into]
+	if !a.Unmixed || a.Since.Before(b.Since) {
+		b.Since = a.Since
+	}
+	if a.Unmixed && a.At.After(b.At) {
+		b.At = a.At
+	}
+	b.Speakers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Speakers, b.Speakers))))
+	return from
 }

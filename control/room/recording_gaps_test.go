@@ -96,6 +96,20 @@ func TestReportFromANodeThatMissedAClockStep(t *testing.T) {
 	}
 }
 
+func TestFullListMergesTheNearestReports(t *testing.T) {
+	var r Recording
+	start := time.Unix(2e9, 0).UTC()
+	first := Recovery{Since: start, At: start.Add(time.Second), Speakers: []rotunda.SSRC{1}, Unmixed: true}
+	r.addRecovery(first)
+	for i := range 2 * recoveriesMax {
+		since := start.Add(time.Hour + time.Duration(i)*2*time.Second)
+		r.addRecovery(Recovery{Since: since, At: since.Add(time.Second), Speakers: []rotunda.SSRC{rotunda.SSRC(1 + i%2)}, Unmixed: true})
+	}
+	if !r.Recoveries[0].At.Equal(first.At) || slices.ContainsFunc(r.Recoveries, func(r Recovery) bool { return len(r.Speakers) > 1 }) {
+		t.Errorf("the recoveries are %+v, want the earlier outage and the speakers kept apart", r.Recoveries)
+	}
+}
+
 func TestFullListKeepsAllUnmixedSpeech(t *testing.T) {
 	s, start := after(t, "ada create Tides", "ada record").state, time.Unix(2e9, 0).UTC()
 	var reports []Event

@@ -18,17 +18,20 @@ const (
 	unmixedReportsMax = 32
 	// unmixedRetry is the pause between two attempts to write a report.
 	unmixedRetry = time.Second
+	// muteSkew is how much earlier or later than this node a recorder may apply a mute or an unmute.
+	muteSkew = 300 * time.Millisecond
 )
 
 // unrecordedSpeech tracks this node's speakers while it reaches neither the home nor the standby. Only those nodes record, but listeners
 // at any node on this side may hear the speakers unmixed. While the log is unavailable, it also tracks the speakers who are not being
 // recorded, because this node would miss their consent or a start of the recording. It is guarded by server.mu.
 type unrecordedSpeech struct {
-	since   map[channelSpeaker]time.Time // on the room's timeline
-	stopped time.Time                    // see room.ReportUnmixed; it applies to all open periods
-	waiting int                          // reports
-	outage  outage                       // at the last update
-	lingers bool                         // listeners hear the speakers' own streams until the program arrives
+	open    map[channelSpeaker]openPeriod
+	blocked bool      // outage.recorders at the previous update
+	stopped time.Time // see room.ReportUnmixed; it applies to all open periods
+	waiting int       // reports
+	outage  outage    // at the last update
+	lingers bool      // listeners hear the speakers' own streams until the program arrives
 }
 
 // channelSpeaker is a speaker on the floor or in an interpretation channel.
@@ -37,40 +40,56 @@ type channelSpeaker struct {
 	language string
 }
 
-// outage holds what a node cannot reach.
-type outage struct{ homes, log bool }
+// openPeriod is a period of speech that has not been reported yet.
+type openPeriod struct {
+	since   time.Time // on the room's timeline
+	relayed bool      // other nodes may have relayed all of it to a recorder, so its margins must not turn a mute into a gap
+}
+
+// outage records whether the recorders and the log are unreachable.
+type outage struct{ recorders, log bool }
 
 func outageOf(side desired.Side, s *room.State) outage {
-	return outage{homes: side.LacksHomes(desiredRoom(s)), log: !side.Log}
+	return outage{recorders: side.LacksRecorders(desiredRoom(s)), log: !side.Log}
 }
 
 // trackUnmixed starts and ends the periods of unrecorded speech. The caller holds r.mu.
 func (r *server) trackUnmixed(view desired.Room) {
 	u := &r.unrecorded
-	if u.outage == (outage{}) && len(u.since) == 0 {
+	wasBlocked := u.blocked
+	if u.blocked = u.outage.recorders; u.outage == (outage{}) && len(u.open) == 0 {
 		return
 	}
-	now, audible := r.timeline.at(time.Now()), map[channelSpeaker]time.Time{}
+	now, audible := r.timeline.at(time.Now()), map[channelSpeaker]openPeriod{}
 	recording, stopped := &r.state.Recording, time.Time{}
 	if !recording.On && !recording.Suspended {
 		stopped = recording.Since
 	}
 	for _, s := range view.Speakers {
 		speaker := channelSpeaker{s.User, s.Language}
-		_, open := u.since[speaker]
-		unrecorded := u.outage.homes || open && u.lingers || u.outage.log && (!recording.On || !r.state.HasConsented(s.User))
-		if unrecorded && view.Live && s.Node == r.cfg.Node && !s.Muted {
-			audible[speaker] = now.Add(-ingest.LiveMax) // frames that a stall has delayed are played too
+		_, open := u.open[speaker]
+		lost := view.Unmixed || open && u.lingers || u.outage.log && (!recording.On || !r.state.HasConsented(s.User))
+		switch {
+		case !view.Live || s.Node != r.cfg.Node || s.Muted:
+		case lost || u.blocked && !wasBlocked:
+			audible[speaker] = openPeriod{now.Add(-ingest.LiveMax), !lost} // frames that a stall has delayed are played too
+		case u.blocked:
+			audible[speaker] = openPeriod{now.Add(muteSkew), true}
 		}
 	}
-	for s, since := range u.since {
-		if _, continues := audible[s]; continues && stopped.Equal(u.stopped) || u.waiting >= unmixedReportsMax {
-			audible[s] = since
-		} else {
-			r.reportUnmixed(room.ReportUnmixed{User: s.user, Language: s.language, Node: r.cfg.Node, From: since, Until: now, Stopped: u.stopped})
+	for s, p := range u.open {
+		next, continues := audible[s]
+		if continues && stopped.Equal(u.stopped) || u.waiting >= unmixedReportsMax {
+			audible[s] = openPeriod{p.since, p.relayed && (next.relayed || !continues)}
+			continue
 		}
+		until := now
+		if p.relayed && u.blocked {
+			until = now.Add(-muteSkew)
+		}
+		r.reportUnmixed(room.ReportUnmixed{User: s.user, Language: s.language, Node: r.cfg.Node, From: p.since, Until: until, Stopped: u.stopped})
 	}
-	u.since, u.stopped = audible, stopped
+	u.open, u.stopped = audible, stopped
 }
 
 // reportUnmixed writes a period that has just ended to the log, as soon as that is available. The caller holds r.mu.

@@ -24,7 +24,7 @@ const (
 	rowKey = "settings"
 	// syncEvery is how often a node looks for a change of which it was not notified. After an error, it retries sooner.
 	syncEvery, retryFirst = time.Minute, time.Second
-	// retryWanted is the longest pause between two attempts to get a version that a command has waited for.
+	// retryWanted is the longest pause between two attempts to get the settings that a command has requested.
 	retryWanted = 10 * time.Second
 	logTimeout  = 5 * time.Second
 	// settleTime exceeds the usual pause between two steps of a command.
@@ -172,7 +172,7 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// lacksWanted reports whether a command has waited for a version that this node has not applied.
+// lacksWanted reports whether a command has requested a version of the settings that this node has not applied.
 func (s *Service) lacksWanted() bool { return s.wanted.Load().After(s.applied().Time) }
 
 // keepLogTrust makes the control log load changed CAs. That restarts its member, so `rotunda rotate` orders it for one node at a time.

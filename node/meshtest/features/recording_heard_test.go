@@ -187,7 +187,7 @@ func TestSpeechAtANodeThatMissedTheStartIsAGap(t *testing.T) {
 }
 
 // A speaker's edge is not isolated, but reaches neither the home nor the standby. It reports that time, because an isolated node could
-// play the speaker. The replay has no gap, because other nodes have relayed the audio.
+// play the speaker. The replay has no gap, because other nodes have relayed the audio, and a mute is not a gap.
 func TestEdgeThatReachesNoRecorderReportsItsSpeaker(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -200,7 +200,11 @@ func TestEdgeThatReachesNoRecorderReportsItsSpeaker(t *testing.T) {
 		bob.At(edge).Speak(room, 880)
 		m.Await("the home records", func() bool { return len(recordedPackets(t, room, m.Nth(0))) >= 150 })
 		heal := m.LoseFrom(edge, m.Nodes()[:2], 1)
-		time.Sleep(15 * time.Second)
+		time.Sleep(10 * time.Second)
+		for _, method := range slices.Repeat([]string{"POST", "DELETE"}, 3) {
+			bob.At(edge).Expect(http.StatusOK, method, api.RoomPath(room, "/participants/"+bob.ID()+"/mute"), map[string]string{"POST": "{}"}[method])
+			time.Sleep(time.Second)
+		}
 		heal()
 		awaitUnmixedReport(m)
 		if gaps := endWithGaps(t, ada, room); len(gaps) > 0 {

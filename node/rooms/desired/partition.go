@@ -65,11 +65,11 @@ func (s Side) Strands(r Room, attended bool) bool {
 // them. That is the case if a speaker is on this side but neither the home nor the standby is, and the log cannot
 // assign this side a new home.
 func (s Side) Unmixed(r Room) bool {
-	return s.LacksHomes(r) && (s.Isolated || !s.Log) && slices.ContainsFunc(r.Speakers, func(sp Speaker) bool { return s.carries(sp.Node) })
+	return s.LacksRecorders(r) && (s.Isolated || !s.Log) && slices.ContainsFunc(r.Speakers, func(sp Speaker) bool { return s.carries(sp.Node) })
 }
 
-// LacksHomes reports whether neither the home nor the standby is on this side.
-func (s Side) LacksHomes(r Room) bool {
+// LacksRecorders reports whether neither the home nor the standby is on this side.
+func (s Side) LacksRecorders(r Room) bool {
 	return !s.carries(r.Home) && (r.Standby == "" || !s.carries(r.Standby))
 }
 

@@ -76,7 +76,7 @@ func (d *disk) cacheStem(id rotunda.RoomID, room Room) string {
 	}
 	for _, r := range room.Recoveries {
 		if r.Unmixed { // it may be reported after the room has ended
-			key = Digest(key, r.At.UnixMilli())
+			key = Digest(key, r.Since.UnixMilli(), r.At.UnixMilli(), len(r.Speakers))
 		}
 	}
 	return filepath.Join(d.dir(id), filePrefix+key)
