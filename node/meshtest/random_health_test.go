@@ -160,7 +160,7 @@ func (s *story) checkUsers(found []finding) (silenced []rotunda.NodeID) {
 		if !running {
 			s.seenDown[at.ID] = now
 		}
-		if !running && excused || at.isLeaving() || s.heardHost[at.ID].IsZero() { // real clients would have left a node that is down
+		if !running && excused || at.isLeaving() || s.isDrained(at) || s.heardHost[at.ID].IsZero() { // real clients would have left
 			s.heardHost[at.ID] = now
 		}
 		silent := now.Sub(s.heardHost[at.ID])
@@ -176,6 +176,13 @@ func (s *story) checkUsers(found []finding) (silenced []rotunda.NodeID) {
 		}
 	}
 	return silenced
+}
+
+// isDrained reports whether the operator is draining or restarting a node. It then refuses listeners on purpose, which is not a problem.
+func (s *story) isDrained(at *storyServer) bool {
+	return slices.ContainsFunc(s.faults, func(f *fault) bool {
+		return (f.name == "rotunda drain" || f.name == "rotunda restart") && f.to.IsZero() && slices.Contains(f.servers, at)
+	})
 }
 
 // isListedAsDead reports whether `rotunda members` shows a node as dead. The health of the other nodes does not list a missing node.
