@@ -12,21 +12,39 @@ import (
 // no way of its own, any will do.
 func (c *Core) settle(s *Stream) {
 	if !s.local || len(s.own) > 0 {
-		before := len(s.ups)
+		var unused []*upstream
 		s.ups = slices.DeleteFunc(s.ups, func(u *upstream) bool {
 			held := s.local && slices.Contains(s.own, u) || slices.ContainsFunc(s.subs, func(b sub) bool { return b.by == u })
 			if !held {
-				c.release(u)
+				unused = append(unused, u)
 			}
 			return !held
 		})
-		if len(s.ups) < before {
+		for _, u := range unused {
+			c.retire(s, u)
+		}
+		if len(unused) > 0 {
 			c.recoverGap(s)
 		}
 	}
 	if !s.Wanted() && !s.published {
 		c.forgetHistory(s)
 		delete(c.streams, s.Key)
+	}
+}
+
+// retire ends a pull that nobody holds. If the pull works, it continues until the stream's other pull is proven. A subscriber that
+// changes its path beyond this node receives the old pull's frames on its new subscription, so it cannot tell whether that path works.
+func (c *Core) retire(s *Stream, u *upstream) {
+	old := u.old
+	u.old = nil
+	if u.proven && c.healthy(u) {
+		c.goOn(s, u)
+	} else {
+		c.release(u)
+	}
+	if old != nil {
+		c.retire(s, old)
 	}
 }
 

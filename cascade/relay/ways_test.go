@@ -292,3 +292,49 @@ func TestFrameInFlightOnAnEndedPull(t *testing.T) {
 		c.want("it leaves", c.receive(3, wire.Unsubscribe{Alias: 1}), "1<-unsubscribe 1; 2<-resume 2 from 7")
 	})
 }
+
+// A subscriber changes its path beyond this relay. The relay's old pull feeds both subscriptions, so the subscriber takes the new
+// path as proven and ends the old subscription. The old pull must continue until the relay's new one works.
+func TestRelayKeepsOldPullWhenSubscriberChangesPath(t *testing.T) {
+	start := func(t *testing.T) table {
+		c := newTable(t)
+		c.LinkUp(1, "a")
+		c.LinkUp(2, "leaf")
+		c.want("old path", c.receive(2, subscribe(1, "a", "o")), "1<-subscribe 1 [o]")
+		c.Arrive(1, 1, &rotunda.Frame{Seq: 1})
+		c.want("new path", c.receive(2, subscribe(2, "b", "o")), "dial b")
+		c.want("old subscription ends", c.receive(2, wire.Unsubscribe{Alias: 1}), "")
+		return c
+	}
+	wantForwarded := func(c table, seq rotunda.Seq) {
+		c.t.Helper()
+		if s, d := c.Arrive(1, 1, &rotunda.Frame{Seq: seq}); d != "" || len(s.Outs()) != 1 {
+			c.t.Errorf("frame %d of the old pull is not forwarded to the subscriber (drop %q)", seq, d)
+		}
+	}
+	t.Run("new pull works", func(t *testing.T) {
+		c := start(t)
+		wantForwarded(c, 2)
+		c.want("link", c.LinkUp(3, "b"), "3<-subscribe 2 [o]; 3<-resume 2 from 2")
+		s, _ := c.Arrive(3, 2, &rotunda.Frame{Seq: 3})
+		c.want("proof", c.Settle(s), "1<-unsubscribe 1")
+	})
+	t.Run("new hop is dead", func(t *testing.T) {
+		c := start(t)
+		c.want("dial fails", c.Unreachable("b"), "")
+		wantForwarded(c, 2)
+	})
+	t.Run("path changes again", func(t *testing.T) {
+		c := start(t)
+		c.want("third path", c.receive(2, subscribe(3, "c", "o")), "dial c")
+		c.want("second subscription ends", c.receive(2, wire.Unsubscribe{Alias: 2}), "")
+		wantForwarded(c, 2)
+	})
+	t.Run("subscriber leaves", func(t *testing.T) {
+		c := start(t)
+		c.want("last subscription ends", c.receive(2, wire.Unsubscribe{Alias: 2}), "1<-unsubscribe 1")
+		if got := c.Stats(); got != (relay.Stats{}) {
+			t.Errorf("stats %+v, want nothing", got)
+		}
+	})
+}
