@@ -4,7 +4,8 @@
 //
 // The invariants:
 //   - A stream is pulled by two ways at most, over different first hops, whoever takes it, and let go as soon as nobody does.
-//     While a way changes the old pull goes on until the new one is proven (prove), or for quietMax seconds.
+//     When this node or a subscriber changes its path, the old pull continues until the new one is proven (prove), or for
+//     quietMax seconds.
 //   - A subscription with n hops left is served only while a wanted pull has a path of at most n hops, and is told when none
 //     has any more. The pull that serves it is a subscription with fewer hops left at the next node, and so on down to the
 //     origin, which has none left: so every subscription that is served hangs on a chain of pulls that reaches the origin,

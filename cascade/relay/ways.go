@@ -8,8 +8,8 @@ import (
 	"rotunda/cascade/wire"
 )
 
-// settle ends the pulls that nobody holds, and forgets a stream that nobody takes. While somebody here takes a stream and has
-// no way of its own, any will do.
+// settle retires the unused pulls, and forgets a stream without subscribers. A local subscriber that has no path of its own
+// uses every pull.
 func (c *Core) settle(s *Stream) {
 	if !s.local || len(s.own) > 0 {
 		var unused []*upstream
@@ -33,12 +33,12 @@ func (c *Core) settle(s *Stream) {
 	}
 }
 
-// retire ends a pull that nobody holds. If the pull works, it continues until the stream's other pull is proven. A subscriber that
-// changes its path beyond this node receives the old pull's frames on its new subscription, so it cannot tell whether that path works.
+// retire releases an unused pull, or keeps it until the stream's other pull is proven. A subscriber that changes its path beyond
+// this node receives the old pull's frames on its new subscription, so it cannot tell whether the new path works.
 func (c *Core) retire(s *Stream, u *upstream) {
 	old := u.old
 	u.old = nil
-	if u.proven && c.healthy(u) {
+	if c.healthy(u) {
 		c.goOn(s, u)
 	} else {
 		c.release(u)
@@ -273,6 +273,9 @@ func (c *Core) broke(u *upstream, why wire.Reason, node rotunda.NodeID) {
 	for _, x := range s.ups {
 		if x.old == u {
 			x.old = nil
+			if c.suspect[x.in.Port] {
+				c.failOver(s, c.ports[x.in.Port])
+			}
 			return
 		}
 	}
@@ -288,19 +291,20 @@ func (c *Core) broke(u *upstream, why wire.Reason, node rotunda.NodeID) {
 			c.goOn(s, old)
 		}
 	}
-	c.turnAway(s, why, node, func(x *upstream) bool { return slices.Contains(s.ups, x) })
+	c.turnAway(s, why, node, func(x *upstream) bool { return slices.Contains(s.ups, x) && (x != old || c.healthy(x)) })
 	if s.local && (mine || len(s.ups) == 0) {
 		c.do(Action{Kind: Replan, Key: s.Key, Via: u.path[0], Node: node, Reason: why})
 	}
 	c.settle(s)
 }
 
-// goOn keeps the pull o until another one is proven, if there is one that is not.
+// goOn keeps the pull o until an unproven one is proven. If that one already keeps a pull, the one with the better rank stays.
 func (c *Core) goOn(s *Stream, o *upstream) {
 	for _, u := range s.ups {
-		if !u.proven && u.old == nil {
-			u.old = o
-			return
+		if !u.proven && (u.old == nil || rank(o) < rank(u.old)) {
+			if u.old, o = o, u.old; o == nil {
+				return
+			}
 		}
 	}
 	c.release(o)
@@ -337,17 +341,20 @@ func (c *Core) Suspect(p Port, is bool) []Action {
 	c.suspect[p] = true
 	for _, o := range sortedOuts(c.ups, p) {
 		u, ok := c.ups[o]
-		if !ok || !slices.Contains(u.stream.ups, u) {
-			continue
+		if ok && slices.ContainsFunc(u.stream.ups, func(x *upstream) bool { return x == u || x.old == u && c.suspect[x.in.Port] }) {
+			c.failOver(u.stream, node)
 		}
-		s := u.stream
-		c.turnAway(s, wire.Unreachable, node, c.healthy)
-		if s.local && !slices.ContainsFunc(s.ups, c.healthy) {
-			c.do(Action{Kind: Replan, Key: s.Key, Via: node, Node: node, Reason: wire.Unreachable})
-		}
-		c.settle(s)
 	}
 	return c.take()
+}
+
+// failOver notifies the local and remote subscribers of s that have no healthy pull, because node is unreachable.
+func (c *Core) failOver(s *Stream, node rotunda.NodeID) {
+	c.turnAway(s, wire.Unreachable, node, c.healthy)
+	if s.local && !slices.ContainsFunc(s.ups, c.healthy) {
+		c.do(Action{Kind: Replan, Key: s.Key, Via: node, Node: node, Reason: wire.Unreachable})
+	}
+	c.settle(s)
 }
 
 // healthy reports whether a pull, or the one that it is to replace, may be bringing frames.

@@ -3,6 +3,7 @@ package relay_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"rotunda"
@@ -330,6 +331,27 @@ func TestRelayKeepsOldPullWhenSubscriberChangesPath(t *testing.T) {
 		c.want("second subscription ends", c.receive(2, wire.Unsubscribe{Alias: 2}), "")
 		wantForwarded(c, 2)
 	})
+	t.Run("new hop is dead and old one is suspect", func(t *testing.T) {
+		c := start(t)
+		c.want("suspect", c.Suspect(1, true), "")
+		c.want("dial fails", c.Unreachable("b"), "2<-gone 2 unreachable b; 1<-unsubscribe 1")
+	})
+	for name, fail := range map[string]func(table) []relay.Action{
+		"closes": func(c table) []relay.Action { return c.LinkDown(1) },
+		"is gone": func(c table) []relay.Action {
+			return c.receive(1, wire.Gone{Alias: 1, Reason: wire.Unreachable, Node: "o"})
+		},
+		"is suspect": func(c table) []relay.Action { return c.Suspect(1, true) },
+	} {
+		t.Run("new hop is suspect and old one "+name, func(t *testing.T) {
+			c := start(t)
+			c.LinkUp(3, "b")
+			c.want("suspect", c.Suspect(3, true), "")
+			if got := script(fail(c)); !strings.HasPrefix(got, "2<-gone 2 unreachable") || c.Stats() != (relay.Stats{}) {
+				t.Errorf("actions %q and stats %+v, want a notified subscriber and no pulls", got, c.Stats())
+			}
+		})
+	}
 	t.Run("subscriber leaves", func(t *testing.T) {
 		c := start(t)
 		c.want("last subscription ends", c.receive(2, wire.Unsubscribe{Alias: 2}), "1<-unsubscribe 1")
@@ -337,4 +359,18 @@ func TestRelayKeepsOldPullWhenSubscriberChangesPath(t *testing.T) {
 			t.Errorf("stats %+v, want nothing", got)
 		}
 	})
+}
+
+// Of two retired pulls, the relay keeps the one that has delivered frames.
+func TestRelayKeepsTheProvenPull(t *testing.T) {
+	c := newTable(t)
+	c.LinkUp(1, "a")
+	c.LinkUp(2, "leaf")
+	c.LinkUp(3, "b")
+	c.receive(2, subscribe(1, "a", "x", "o"))
+	c.Arrive(1, 1, &rotunda.Frame{Seq: 1})
+	c.receive(2, subscribe(2, "b", "x", "y", "o"))
+	c.want("a shorter path replaces the longest", c.receive(2, subscribe(3, "c", "o")), "dial c")
+	c.want("second subscription ends", c.receive(2, wire.Unsubscribe{Alias: 2}), "")
+	c.want("first subscription ends", c.receive(2, wire.Unsubscribe{Alias: 1}), "3<-unsubscribe 2")
 }
