@@ -186,9 +186,9 @@ func (r *Recording) addRecovery(added Recovery) {
 	r.Recoveries = all
 }
 
-// mergeNearest extends an entry to cover an earlier one of the same kind, and returns the index of that one. A mute between the two may
-// then count as a gap, so it prefers unmixed speech of the same speakers, and the entries that are nearest in time. If no two entries have
-// the same kind, it returns 0, so that the oldest is dropped.
+// mergeNearest extends an entry to cover an earlier one of the same kind, and returns the earlier entry's index. A mute between the two
+// may then count as a gap. The preferred pair is unmixed speech of the same speakers, then of different speakers, then two suspensions;
+// the distance in time breaks ties. If no two entries have the same kind, mergeNearest returns 0, so that the oldest is dropped.
 func mergeNearest(all []Recovery) int {
 	var from, into int
 	var least []time.Duration

@@ -43,7 +43,7 @@ type channelSpeaker struct {
 // openPeriod is a period of speech that has not been reported yet.
 type openPeriod struct {
 	since   time.Time // on the room's timeline
-	relayed bool      // other nodes may have relayed all of it to a recorder, so its margins must not turn a mute into a gap
+	relayed bool      // other nodes may have relayed all of it to a recorder, so the period excludes muteSkew at each end
 }
 
 // outage records whether the recorders and the log are unreachable.
