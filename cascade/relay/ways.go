@@ -33,12 +33,12 @@ func (c *Core) settle(s *Stream) {
 	}
 }
 
-// retire releases an unused pull, or keeps it until the stream's other pull is proven. A subscriber that changes its path beyond
+// retire releases an unused pull, or keeps a working one until the stream's other pull is proven. A subscriber that changes its path beyond
 // this node receives the old pull's frames on its new subscription, so it cannot tell whether the new path works.
 func (c *Core) retire(s *Stream, u *upstream) {
 	old := u.old
 	u.old = nil
-	if c.healthy(u) {
+	if u.proven && c.healthy(u) { // keeping a silent pull would delay the drain of its next hop
 		c.goOn(s, u)
 	} else {
 		c.release(u)

@@ -374,3 +374,13 @@ func TestRelayKeepsTheProvenPull(t *testing.T) {
 	c.want("second subscription ends", c.receive(2, wire.Unsubscribe{Alias: 2}), "")
 	c.want("first subscription ends", c.receive(2, wire.Unsubscribe{Alias: 1}), "3<-unsubscribe 2")
 }
+
+// A pull that has never carried a frame ends with its last subscription, because a draining next hop waits for it.
+func TestRelayReleasesASilentPull(t *testing.T) {
+	c := newTable(t)
+	c.LinkUp(1, "a")
+	c.LinkUp(2, "leaf")
+	c.receive(2, subscribe(1, "a", "o"))
+	c.receive(2, subscribe(2, "b", "o"))
+	c.want("old subscription ends", c.receive(2, wire.Unsubscribe{Alias: 1}), "1<-unsubscribe 1")
+}
