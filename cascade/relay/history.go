@@ -28,6 +28,9 @@ const (
 	// that cannot serve it would have said so by now, so nobody speaks. A standby's stream is silent for as long as its home
 	// lives, and a node that is being drained would never be let go of.
 	quietMax = 3
+	// silentAfter is the number of calls of Tidy without a new frame after which a stream counts as silent. It is less than
+	// quietMax, so the waits of the relays on a path do not add up.
+	silentAfter = 2
 )
 
 // history is the newest frames of a stream.
@@ -111,6 +114,7 @@ func (s *Stream) remembers(seq rotunda.Seq) bool {
 // was asked for and is not proven, since nothing is said in the stream. It is called once a second.
 func (c *Core) Tidy() []Action {
 	for _, s := range c.streams {
+		s.quiet++
 		if s.history == nil || s.Wanted() {
 			s.idle = 0
 		} else if s.idle++; s.idle >= idleMax {

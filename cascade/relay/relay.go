@@ -4,8 +4,8 @@
 //
 // The invariants:
 //   - A stream is pulled by two ways at most, over different first hops, whoever takes it, and let go as soon as nobody does.
-//     When this node or a subscriber changes its path, the old pull continues until the new one is proven (prove), or for
-//     quietMax seconds.
+//     When a path changes, the old pull continues until the new one is proven (prove) or fails, or has been silent on a working
+//     link for quietMax seconds. See retire for a change that a subscriber makes.
 //   - A subscription with n hops left is served only while a wanted pull has a path of at most n hops, and is told when none
 //     has any more. The pull that serves it is a subscription with fewer hops left at the next node, and so on down to the
 //     origin, which has none left: so every subscription that is served hangs on a chain of pulls that reaches the origin,
@@ -67,6 +67,7 @@ type Stream struct {
 	window    window
 	history   *history // what passed lately; nil: nothing
 	idle      int      // calls of Tidy for which nobody has taken the stream
+	quiet     int      // calls of Tidy since the last new frame
 	age       int64    // see View
 	oldest    int64
 }
@@ -96,6 +97,8 @@ type upstream struct {
 	tally  tally
 	rank   wire.Rank // the last one sent; 0: none yet
 	shed   bool      // a link beyond the next hop drops its frames
+
+	retired bool // it has no subscribers, and continues only as another pull's old one
 }
 
 // Outs is where the frames of the stream go, apart from this node. It is valid until the next call to the Core.
@@ -256,7 +259,7 @@ func (c *Core) Arrive(p Port, a wire.Alias, f *rotunda.Frame) (s *Stream, d Drop
 	if d != "" {
 		return s, d
 	}
-	u.proven = true
+	u.proven, s.quiet = true, 0
 	c.counts.Taken++
 	switch {
 	case s.window.newest != newest || s.lead == nil:

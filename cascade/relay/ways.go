@@ -8,8 +8,8 @@ import (
 	"rotunda/cascade/wire"
 )
 
-// settle retires the unused pulls, and forgets a stream without subscribers. A local subscriber that has no path of its own
-// uses every pull.
+// settle retires the unused pulls, and forgets a stream that is neither published nor wanted. A local subscriber that has no
+// path of its own uses every pull.
 func (c *Core) settle(s *Stream) {
 	if !s.local || len(s.own) > 0 {
 		var unused []*upstream
@@ -33,12 +33,14 @@ func (c *Core) settle(s *Stream) {
 	}
 }
 
-// retire releases an unused pull, or keeps a working one until the stream's other pull is proven. A subscriber that changes its path beyond
-// this node receives the old pull's frames on its new subscription, so it cannot tell whether the new path works.
+// retire releases an unused pull, unless it is delivering frames and the stream's other pull is unproven. This covers a subscriber
+// that changes its path beyond this node. It receives the old pull's frames on its new subscription, and ends the old
+// subscription before the new path works. The pull of a silent stream is released, because it would delay its next hop's drain.
 func (c *Core) retire(s *Stream, u *upstream) {
 	old := u.old
 	u.old = nil
-	if u.proven && c.healthy(u) { // keeping a silent pull would delay the drain of its next hop
+	if u.proven && c.healthy(u) && s.quiet < silentAfter {
+		u.retired = true
 		c.goOn(s, u)
 	} else {
 		c.release(u)
@@ -153,6 +155,7 @@ func (c *Core) change(s *Stream, ways [][]rotunda.NodeID) {
 		u := &upstream{stream: s, path: way}
 		if i := slices.IndexFunc(rest, func(u *upstream) bool { return slices.Equal(u.path, way) }); i >= 0 {
 			u = rest[i]
+			u.retired = false
 			rest = slices.Delete(rest, i, i+1)
 		}
 		next = append(next, u)
@@ -262,9 +265,9 @@ func (c *Core) Greeted(p Port) []Action {
 	return c.take()
 }
 
-// broke takes the pull u, which is out of the index, out of its stream, because of node. An older pull that still goes on
-// takes its place. Subscribers that no pull can serve within the hops they named are told; whoever takes the stream here is
-// asked for other ways.
+// broke removes the pull u from its stream after it has failed at node. The caller has removed it from the index. Its old pull
+// replaces it, unless that one is retired: a subscriber may have left it because its next hop is draining. Subscribers that no
+// pull can serve within their hops are notified, and the local subscriber is asked for other paths.
 func (c *Core) broke(u *upstream, why wire.Reason, node rotunda.NodeID) {
 	s := u.stream
 	if s.lead == u {
@@ -281,7 +284,7 @@ func (c *Core) broke(u *upstream, why wire.Reason, node rotunda.NodeID) {
 	}
 	i, mine, old := slices.Index(s.ups, u), slices.Contains(s.own, u), u.old
 	u.old = nil
-	if old != nil && !slices.ContainsFunc(s.ups, func(x *upstream) bool { return x != u && x.path[0] == old.path[0] }) {
+	if old != nil && !old.retired && !slices.ContainsFunc(s.ups, func(x *upstream) bool { return x != u && x.path[0] == old.path[0] }) {
 		s.ups[i] = old
 		s.hand(u, old)
 	} else {
@@ -298,16 +301,24 @@ func (c *Core) broke(u *upstream, why wire.Reason, node rotunda.NodeID) {
 	c.settle(s)
 }
 
-// goOn keeps the pull o until an unproven one is proven. If that one already keeps a pull, the one with the better rank stays.
+// goOn keeps o as the old pull of an unproven one. It may displace a worse old pull, and releases any pull that is left over.
 func (c *Core) goOn(s *Stream, o *upstream) {
 	for _, u := range s.ups {
-		if !u.proven && (u.old == nil || rank(o) < rank(u.old)) {
+		if !u.proven && (u.old == nil || c.better(o, u.old)) {
 			if u.old, o = o, u.old; o == nil {
 				return
 			}
 		}
 	}
 	c.release(o)
+}
+
+// better reports whether pull a is more likely to deliver frames than b.
+func (c *Core) better(a, b *upstream) bool {
+	if c.healthy(a) != c.healthy(b) {
+		return c.healthy(a)
+	}
+	return rank(a) < rank(b)
 }
 
 // turnAway gives subscribers whose pull is not good another one, and ends the subscriptions for which there is none.
@@ -348,7 +359,8 @@ func (c *Core) Suspect(p Port, is bool) []Action {
 	return c.take()
 }
 
-// failOver notifies the local and remote subscribers of s that have no healthy pull, because node is unreachable.
+// failOver moves the subscribers of s to a healthy pull after node has become unreachable, and notifies them if there is none.
+// It may delete s.
 func (c *Core) failOver(s *Stream, node rotunda.NodeID) {
 	c.turnAway(s, wire.Unreachable, node, c.healthy)
 	if s.local && !slices.ContainsFunc(s.ups, c.healthy) {

@@ -322,8 +322,24 @@ func TestRelayKeepsOldPullWhenSubscriberChangesPath(t *testing.T) {
 	})
 	t.Run("new hop is dead", func(t *testing.T) {
 		c := start(t)
-		c.want("dial fails", c.Unreachable("b"), "")
 		wantForwarded(c, 2)
+		c.want("dial fails", c.Unreachable("b"), "1<-unsubscribe 1; 2<-gone 2 unreachable b")
+	})
+	t.Run("new hop refuses", func(t *testing.T) {
+		c := start(t)
+		c.LinkUp(3, "b")
+		wantForwarded(c, 2)
+		c.want("refusal", c.receive(3, wire.Gone{Alias: 2, Reason: wire.Refused, Node: "b"}), "1<-unsubscribe 1; 2<-gone 2 refused b")
+	})
+	t.Run("relay adopts the old pull", func(t *testing.T) {
+		c := start(t)
+		c.want("local subscriber", c.local("a", "o"), "")
+		c.want("subscriber leaves", c.receive(2, wire.Unsubscribe{Alias: 2}), "")
+		c.want("local path changes", c.local("c", "o"), "dial c")
+		c.Unreachable("c")
+		if _, d := c.Arrive(1, 1, &rotunda.Frame{Seq: 2}); d != "" {
+			t.Errorf("frame of the adopted pull is dropped (%q) after the new local path has failed", d)
+		}
 	})
 	t.Run("path changes again", func(t *testing.T) {
 		c := start(t)
@@ -334,7 +350,7 @@ func TestRelayKeepsOldPullWhenSubscriberChangesPath(t *testing.T) {
 	t.Run("new hop is dead and old one is suspect", func(t *testing.T) {
 		c := start(t)
 		c.want("suspect", c.Suspect(1, true), "")
-		c.want("dial fails", c.Unreachable("b"), "2<-gone 2 unreachable b; 1<-unsubscribe 1")
+		c.want("dial fails", c.Unreachable("b"), "1<-unsubscribe 1; 2<-gone 2 unreachable b")
 	})
 	for name, fail := range map[string]func(table) []relay.Action{
 		"closes": func(c table) []relay.Action { return c.LinkDown(1) },
@@ -375,12 +391,52 @@ func TestRelayKeepsTheProvenPull(t *testing.T) {
 	c.want("first subscription ends", c.receive(2, wire.Unsubscribe{Alias: 1}), "3<-unsubscribe 2")
 }
 
-// A pull that has never carried a frame ends with its last subscription, because a draining next hop waits for it.
-func TestRelayReleasesASilentPull(t *testing.T) {
+// Of two retired pulls, the relay keeps the one whose link is not suspect, even if only the other has delivered frames.
+func TestRelayKeepsTheHealthyPull(t *testing.T) {
 	c := newTable(t)
 	c.LinkUp(1, "a")
-	c.LinkUp(2, "leaf")
-	c.receive(2, subscribe(1, "a", "o"))
-	c.receive(2, subscribe(2, "b", "o"))
-	c.want("old subscription ends", c.receive(2, wire.Unsubscribe{Alias: 1}), "1<-unsubscribe 1")
+	c.LinkUp(2, "b")
+	c.LinkUp(3, "c")
+	c.LinkUp(4, "leaf")
+	c.receive(4, subscribe(1, "a", "x", "y", "o"))
+	c.Arrive(1, 1, &rotunda.Frame{Seq: 1})
+	c.receive(4, subscribe(2, "c", "x", "y", "o"))
+	c.receive(4, subscribe(3, "b", "x", "o")) // replaces the pull through a, and keeps it
+	c.receive(4, subscribe(4, "a", "o"))      // replaces the pull through c, and keeps it
+	c.Suspect(1, true)
+	c.receive(2, wire.Gone{Alias: 3, Reason: wire.Refused, Node: "b"})
+	if _, d := c.Arrive(3, 2, &rotunda.Frame{Seq: 2}); d != "" {
+		t.Errorf("frame of the healthy pull is dropped (%q)", d)
+	}
+}
+
+// The pull of a silent stream ends with its last subscription, because a draining next hop waits for it.
+func TestRelayReleasesASilentPull(t *testing.T) {
+	for name, tc := range map[string]struct {
+		spoke   bool
+		seconds int
+		want    string
+	}{
+		"no frame":       {false, 0, "1<-unsubscribe 1"},
+		"muted speaker":  {true, 2, "1<-unsubscribe 1"},
+		"active speaker": {true, 1, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newTable(t)
+			c.LinkUp(1, "a")
+			c.LinkUp(2, "leaf")
+			c.receive(2, subscribe(1, "a", "o"))
+			for range 5 {
+				c.Tidy()
+			}
+			if tc.spoke {
+				c.Arrive(1, 1, &rotunda.Frame{Seq: 1})
+			}
+			for range tc.seconds {
+				c.Tidy()
+			}
+			c.receive(2, subscribe(2, "b", "o"))
+			c.want("old subscription ends", c.receive(2, wire.Unsubscribe{Alias: 1}), tc.want)
+		})
+	}
 }
