@@ -29,7 +29,7 @@ const (
 	// lives, and a node that is being drained would never be let go of.
 	quietMax = 3
 	// silentAfter is the number of calls of Tidy without a new frame after which a stream counts as silent. It is less than
-	// quietMax, so the waits of the relays on a path do not add up.
+	// quietMax, so when one relay's wait ends, the next relay already counts the stream as silent and does not wait again.
 	silentAfter = 2
 )
 

@@ -4,8 +4,8 @@
 //
 // The invariants:
 //   - A stream is pulled by two ways at most, over different first hops, whoever takes it, and let go as soon as nobody does.
-//     When a path changes, the old pull continues until the new one is proven (prove) or fails, or has been silent on a working
-//     link for quietMax seconds. See retire for a change that a subscriber makes.
+//     When a path changes, the old pull continues until the new one is proven (prove), or has been unproven on a working link
+//     for quietMax seconds. See retire for a change that a subscriber makes, and broke for a new pull that fails.
 //   - A subscription with n hops left is served only while a wanted pull has a path of at most n hops, and is told when none
 //     has any more. The pull that serves it is a subscription with fewer hops left at the next node, and so on down to the
 //     origin, which has none left: so every subscription that is served hangs on a chain of pulls that reaches the origin,
@@ -98,7 +98,7 @@ type upstream struct {
 	rank   wire.Rank // the last one sent; 0: none yet
 	shed   bool      // a link beyond the next hop drops its frames
 
-	retired bool // it has no subscribers, and continues only as another pull's old one
+	retired bool // no subscriber holds it; it is kept until another pull is proven, and never replaces that pull
 }
 
 // Outs is where the frames of the stream go, apart from this node. It is valid until the next call to the Core.

@@ -34,7 +34,7 @@ func (c *Core) settle(s *Stream) {
 }
 
 // retire releases an unused pull, unless it is delivering frames and the stream's other pull is unproven. This covers a subscriber
-// that changes its path beyond this node. It receives the old pull's frames on its new subscription, and ends the old
+// that changes its path beyond this node: the subscriber receives the old pull's frames on its new subscription, and ends the old
 // subscription before the new path works. The pull of a silent stream is released, because it would delay its next hop's drain.
 func (c *Core) retire(s *Stream, u *upstream) {
 	old := u.old
@@ -265,9 +265,9 @@ func (c *Core) Greeted(p Port) []Action {
 	return c.take()
 }
 
-// broke removes the pull u from its stream after it has failed at node. The caller has removed it from the index. Its old pull
-// replaces it, unless that one is retired: a subscriber may have left it because its next hop is draining. Subscribers that no
-// pull can serve within their hops are notified, and the local subscriber is asked for other paths.
+// broke removes the pull u, which has failed at node and is no longer in the index, from its stream. u.old replaces u, unless
+// another pull uses the same hop or u.old is retired, whose next hop may be draining. Subscribers that no pull can serve within
+// their hops are notified, and the local subscriber is asked for other paths.
 func (c *Core) broke(u *upstream, why wire.Reason, node rotunda.NodeID) {
 	s := u.stream
 	if s.lead == u {
@@ -369,7 +369,11 @@ func (c *Core) failOver(s *Stream, node rotunda.NodeID) {
 	c.settle(s)
 }
 
-// healthy reports whether a pull, or the one that it is to replace, may be bringing frames.
+// healthy reports whether a pull or its old pull may be delivering frames. A retired pull does not make up for a suspect link,
+// because the subscribers would then stay on the path that they have left.
 func (c *Core) healthy(u *upstream) bool {
-	return u.in.Port != 0 && !c.suspect[u.in.Port] || u.old != nil && c.healthy(u.old)
+	if c.suspect[u.in.Port] {
+		return u.old != nil && !u.old.retired && c.healthy(u.old)
+	}
+	return u.in.Port != 0 || u.old != nil && c.healthy(u.old)
 }

@@ -352,22 +352,11 @@ func TestRelayKeepsOldPullWhenSubscriberChangesPath(t *testing.T) {
 		c.want("suspect", c.Suspect(1, true), "")
 		c.want("dial fails", c.Unreachable("b"), "1<-unsubscribe 1; 2<-gone 2 unreachable b")
 	})
-	for name, fail := range map[string]func(table) []relay.Action{
-		"closes": func(c table) []relay.Action { return c.LinkDown(1) },
-		"is gone": func(c table) []relay.Action {
-			return c.receive(1, wire.Gone{Alias: 1, Reason: wire.Unreachable, Node: "o"})
-		},
-		"is suspect": func(c table) []relay.Action { return c.Suspect(1, true) },
-	} {
-		t.Run("new hop is suspect and old one "+name, func(t *testing.T) {
-			c := start(t)
-			c.LinkUp(3, "b")
-			c.want("suspect", c.Suspect(3, true), "")
-			if got := script(fail(c)); !strings.HasPrefix(got, "2<-gone 2 unreachable") || c.Stats() != (relay.Stats{}) {
-				t.Errorf("actions %q and stats %+v, want a notified subscriber and no pulls", got, c.Stats())
-			}
-		})
-	}
+	t.Run("new hop is suspect", func(t *testing.T) {
+		c := start(t)
+		c.LinkUp(3, "b")
+		c.want("suspect", c.Suspect(3, true), "2<-gone 2 unreachable b; 3<-unsubscribe 2; 1<-unsubscribe 1")
+	})
 	t.Run("subscriber leaves", func(t *testing.T) {
 		c := start(t)
 		c.want("last subscription ends", c.receive(2, wire.Unsubscribe{Alias: 2}), "1<-unsubscribe 1")
@@ -377,7 +366,31 @@ func TestRelayKeepsOldPullWhenSubscriberChangesPath(t *testing.T) {
 	})
 }
 
-// Of two retired pulls, the relay keeps the one that has delivered frames.
+// A node changes its own path, and the new hop becomes suspect. It looks for another path as soon as the old pull fails too.
+func TestOldPullFailsBehindASuspectLink(t *testing.T) {
+	for name, fail := range map[string]func(table) []relay.Action{
+		"closes": func(c table) []relay.Action { return c.LinkDown(1) },
+		"is gone": func(c table) []relay.Action {
+			return c.receive(1, wire.Gone{Alias: 1, Reason: wire.Unreachable, Node: "o"})
+		},
+		"is suspect": func(c table) []relay.Action { return c.Suspect(1, true) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newTable(t)
+			c.LinkUp(1, "a")
+			c.LinkUp(2, "b")
+			c.local("a", "o")
+			c.Arrive(1, 1, &rotunda.Frame{Seq: 1})
+			c.local("b", "o")
+			c.want("suspect", c.Suspect(2, true), "")
+			if got := script(fail(c)); !strings.HasPrefix(got, "replan") {
+				t.Errorf("actions %q, want a replan", got)
+			}
+		})
+	}
+}
+
+// Of two old pulls, the relay keeps the one that has delivered frames.
 func TestRelayKeepsTheProvenPull(t *testing.T) {
 	c := newTable(t)
 	c.LinkUp(1, "a")
@@ -391,7 +404,7 @@ func TestRelayKeepsTheProvenPull(t *testing.T) {
 	c.want("first subscription ends", c.receive(2, wire.Unsubscribe{Alias: 1}), "3<-unsubscribe 2")
 }
 
-// Of two retired pulls, the relay keeps the one whose link is not suspect, even if only the other has delivered frames.
+// Of two old pulls, the relay keeps the one whose link is not suspect, even if only the other has delivered frames.
 func TestRelayKeepsTheHealthyPull(t *testing.T) {
 	c := newTable(t)
 	c.LinkUp(1, "a")
