@@ -212,7 +212,7 @@ func startsAsBlast(packets [][]byte) bool {
 // The only exception is an onset in CELT that a new listener would hear above the ceiling.
 func TestSpeechIsUntouched(t *testing.T) {
 	for voice := range ceilingtest.Voices {
-		for _, config := range []opus.EncoderConfig{browser, celt} {
+		for _, config := range []opus.EncoderConfig{browser, celt, {Application: opus.Voice}} {
 			packets := encode(config, ceilingtest.Speech(voice, -20))
 			if r := play(packets); r.advised[0] > 0 || r.changed[0] > 0 && (config != celt || r.changed[0] > 100 || !startsAsBlast(packets)) {
 				t.Errorf("voice %d, application %d: %v; want no change", voice, config.Application, r)
@@ -435,6 +435,26 @@ func TestDecoderThatStartsAtABlast(t *testing.T) {
 		for first := pause; first < pause+3; first++ {
 			if got := ceilingtest.Loudest(decode(played[first:])); !got.Within(ceilingtest.Ceiling) {
 				t.Errorf("seed %d, %s from its frame %d: %v", seed, name, first-pause, got)
+			}
+		}
+	}
+}
+
+// A session starts within a tone, and a listener's decoder starts a few packets later. With these seeds, it is louder than the Meter's.
+func TestDecoderThatStartsAfterTheMeter(t *testing.T) {
+	const tones, starts = 1, 8
+	for _, seed := range []uint64{253, 583, 866, 1110, 1168, 1830, 2036} {
+		name, blast := ceilingtest.Blast(rand.New(rand.NewPCG(seed, 11)), tones, 24)
+		for session := range starts {
+			limiter := new(ceiling.Group).NewLimiter(1, "")
+			var played [][]byte
+			for _, f := range measured(blast[session:]) {
+				played = append(played, bytes.Clone(limiter.Limit(start, f).Payload))
+			}
+			for listener := range starts / 2 {
+				if got := ceilingtest.Loudest(decode(played[listener:])); !got.Within(ceilingtest.Ceiling) {
+					t.Errorf("seed %d, %s from its frame %d, heard %d frames later: %v", seed, name, session, listener, got)
+				}
 			}
 		}
 	}

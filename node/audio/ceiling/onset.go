@@ -10,9 +10,16 @@ import (
 // CELT codes the energy of a frame relative to the previous one (RFC 6716 §4.3.2.1). An onset is therefore up to 27 dB louder in a decoder
 // that has not received the pause before it: that of a new home, of a new listener, or of a listener who was receiving another
 // speaker. The error in dB halves with each frame.
+//
+// SILK predicts from earlier samples. If a stream starts within a loud tone, the Meter's decoder takes several frames to reach the tone's
+// volume, and a decoder that starts a packet later can reach it sooner.
 
-// onsetFrames is the number of frames in which that error is significant.
+// onsetFrames is the number of frames in which the error of CELT is significant.
 const onsetFrames = 3
+
+// After the power has risen by the factor steepRise, loud frames are measured from each packet at which a decoder can start.
+// The result counts if it exceeds the Meter's by the factor steepError. Smaller errors are common in speech.
+const steepRise, steepError = 32, 1.5
 
 // clearedPower is the power assumed for a frame that is too quiet for rotunda.Frame.Loudness to represent.
 var clearedPower = powerOf(-64)
@@ -28,7 +35,7 @@ type probe struct {
 
 var probes sync.Pool
 
-// onsetPower returns the power of the newest frame in a decoder that starts with the last onset, if that error is significant. Otherwise,
+// onsetPower returns the power of the newest frame in a decoder that starts within the last onset, if that error is significant. Otherwise,
 // and during limiting, whose frames are independent, it returns the measured power.
 func (s *limiterState) onsetPower(payload []byte, measured float64) float64 {
 	s.onsetError = math.Sqrt(max(1, s.onsetError))
@@ -40,18 +47,41 @@ func (s *limiterState) onsetPower(payload []byte, measured float64) float64 {
 	if s.in.newest <= onsetFrames { // a program resumes in the middle of the stream, so all of its listeners have a new decoder
 		rising, significant = s.in.newest, measured
 	}
-	if s.gain > 0 || rising == 0 || rising > onsetFrames {
+	if s.gain > 0 {
 		return measured * s.onsetError
 	}
-	var packets [onsetFrames][]byte
-	for i := range rising - 1 {
-		packets[i] = s.attenuator.before(int(rising - 1 - i))
+	var most float64
+	if rising > 0 && rising <= onsetFrames {
+		most = s.powerFromLast(rising, payload)
 	}
-	packets[rising-1] = payload
-	if power := powerFromStart((*opus.Decoder).Decode, packets[:rising]...); power > max(loudPower, significant) {
-		s.onsetError = power / measured
+	for n := range s.in.sinceSteepRise() {
+		most, significant = max(most, s.powerFromLast(n+1, payload)), min(significant, steepError*measured)
+	}
+	if most > max(loudPower, significant) {
+		s.onsetError = most / measured
 	}
 	return measured * s.onsetError
+}
+
+// powerFromLast returns the power of the newest packet in a decoder that receives only the last n, for n from 1 to primeFrames.
+func (s *limiterState) powerFromLast(n int64, newest []byte) float64 {
+	var packets [primeFrames][]byte
+	for i := range n - 1 {
+		packets[i] = s.attenuator.before(int(n - 1 - i))
+	}
+	packets[n-1] = newest
+	return powerFromStart((*opus.Decoder).Decode, packets[:n]...)
+}
+
+// sinceSteepRise returns the number of frames since the power began to rise steeply above loudPower, or 0 if that is more than primeFrames.
+func (h *history) sinceSteepRise() int64 {
+	var peak float64
+	for n := int64(1); n <= primeFrames; n++ {
+		if peak = max(peak, float64(*h.at(h.newest - n + 1))); peak > max(loudPower, steepRise*float64(*h.at(h.newest - n))) {
+			return n
+		}
+	}
+	return 0
 }
 
 // rises reports whether a frame could exceed loudPower if the decoder's previous frame had been at loudPower.

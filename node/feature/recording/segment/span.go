@@ -39,7 +39,7 @@ const (
 	// spanVersion is part of every span's digest. Change it when the same packets give different frames.
 	spanVersion = "rotunda span 4\n"
 	// ceilingVersion is like spanVersion, but affects only spans that are subject to the loudness ceiling.
-	ceilingVersion = 3
+	ceilingVersion = 4
 )
 
 // Source is a segment that can be read.
