@@ -266,8 +266,8 @@ func (c *Core) Greeted(p Port) []Action {
 }
 
 // broke removes the pull u, which has failed at node and is no longer in the index, from its stream. u.old replaces u, unless
-// another pull uses the same hop or u.old is retired, whose next hop may be draining. Subscribers that no pull can serve within
-// their hops are notified, and the local subscriber is asked for other paths.
+// another pull uses the same hop or u.old is retired. A retired pull's next hop may be draining. Subscribers that no pull can
+// serve within their hops are notified, and the local subscriber is asked for other paths.
 func (c *Core) broke(u *upstream, why wire.Reason, node rotunda.NodeID) {
 	s := u.stream
 	if s.lead == u {

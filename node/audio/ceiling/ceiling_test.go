@@ -209,7 +209,7 @@ func startsAsBlast(packets [][]byte) bool {
 	return !ceilingtest.Loudest(decode(packets[n:min(n+20, len(packets))])).Within(ceilingtest.Ceiling)
 }
 
-// The only exception is an onset in CELT that a new listener would hear above the ceiling.
+// In these recordings, the only exception is an onset in CELT that a new listener would hear above the ceiling.
 func TestSpeechIsUntouched(t *testing.T) {
 	for voice := range ceilingtest.Voices {
 		for _, config := range []opus.EncoderConfig{browser, celt, {Application: opus.Voice}} {
@@ -440,7 +440,7 @@ func TestDecoderThatStartsAtABlast(t *testing.T) {
 	}
 }
 
-// A session starts within a tone, and a listener's decoder starts a few packets later. With these seeds, it is louder than the Meter's.
+// A session starts within a tone, and a listener's decoder starts a few packets later. With these seeds, its output is louder than the Meter's.
 func TestDecoderThatStartsAfterTheMeter(t *testing.T) {
 	const tones, starts = 1, 8
 	for _, seed := range []uint64{253, 583, 866, 1110, 1168, 1830, 2036} {

@@ -17,7 +17,7 @@ import (
 // onsetFrames is the number of frames in which the error of CELT is significant.
 const onsetFrames = 3
 
-// After the power has risen by the factor steepRise, loud frames are measured from each packet at which a decoder can start.
+// After the power has risen by the factor steepRise, up to primeFrames frames are measured from each packet at which a decoder can start.
 // The result counts if it exceeds the Meter's by the factor steepError. Smaller errors are common in speech.
 const steepRise, steepError = 32, 1.5
 
@@ -73,7 +73,8 @@ func (s *limiterState) powerFromLast(n int64, newest []byte) float64 {
 	return powerFromStart((*opus.Decoder).Decode, packets[:n]...)
 }
 
-// sinceSteepRise returns the number of frames since the power began to rise steeply above loudPower, or 0 if that is more than primeFrames.
+// sinceSteepRise returns the number of frames after the last one that a later frame above loudPower exceeds by the factor steepRise.
+// It returns 0 if that number is more than primeFrames.
 func (h *history) sinceSteepRise() int64 {
 	var peak float64
 	for n := int64(1); n <= primeFrames; n++ {
