@@ -52,6 +52,17 @@ type hole struct {
 // isHandover reports whether a few frames were lost between two holders, and not on the speaker's uplink. A longer hole may be a mute.
 func (h hole) isHandover() bool { return h.unspanned && h.Until-h.From < gapMin.Microseconds() }
 
+// isPacketLoss reports whether the hole lacks at most as many frames as the speaker's uplink or a mute commonly costs.
+func (h hole) isPacketLoss() bool {
+	return h.skipped() <= gapFramesMin || h.skipped() <= skipMax && h.Until-h.From >= gapMin.Microseconds()
+}
+
+// precedes reports whether a few frames were lost just before a recovery. A link between nodes may have failed then, so another
+// holder may have received them.
+func (h hole) precedes(r room.Recovery) bool {
+	return h.skipped() > 0 && h.Until-h.From < gapMin.Microseconds() && h.From <= r.At.UnixMicro() && h.Until > r.At.Add(-recoveryLead).UnixMicro()
+}
+
 // missedStart returns the period of the first frames of the session that follows the hole, if a few of them are missing.
 // One holder can receive them before another has subscribed.
 func (h hole) missedStart() Period {
@@ -165,7 +176,7 @@ func (l loss) gapOf(h hole, ended time.Time) Period {
 			return Period{}
 		}
 	default:
-		if inner := h.From > l.From && h.Until < l.Until; inner && !h.isHandover() && h.skipped() <= skipMax {
+		if inner := h.From > l.From && h.Until < l.Until; inner && !h.isHandover() && h.isPacketLoss() {
 			return Period{}
 		}
 	}
@@ -324,6 +335,9 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 			}
 			for _, h := range f.holes(voice{ssrc, r.Language}) {
 				all = append(all, f.outsideBreaks(recoveryGap(r, since, h), h, losses)...)
+				if !r.Unmixed && h.precedes(r) && f.mayHaveLost(voice{ssrc, r.Language}, h.Period, losses) {
+					all = append(all, h.Period)
+				}
 				if at := r.At.UnixMicro(); f.lossesUnknown && r.Dropped && h.before.origin != 0 && h.contains(at) { // its recorder may have stopped
 					all = append(all, loss{Kind: interrupted, Period: Period{at - gapMin.Microseconds(), at}}.gapOf(h, f.room.EndedAt))
 				}
@@ -331,6 +345,13 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 		}
 	}
 	return f.room.editGaps(all)
+}
+
+// mayHaveLost reports whether a holder may have received audio of v in the period p, and no longer has it.
+func (f *gapFinder) mayHaveLost(v voice, p Period, losses []loss) bool {
+	return f.lossesUnknown || slices.ContainsFunc(losses, func(l loss) bool {
+		return l.Kind == lost && v == (voice{l.SSRC, l.Language}) && l.From < p.Until && p.From < l.Until
+	})
 }
 
 // outsideBreaks removes the breaks from the gap g in the hole h. A break that begins too early would hide missing audio. If a clock was set

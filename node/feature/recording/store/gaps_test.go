@@ -116,6 +116,8 @@ func TestGapsOfALoss(t *testing.T) {
 	}{
 		"another holder has it":          {lost, []stored{{1, 0, 200}, {1, 150, 500}}, nil},
 		"that holder lost two packets":   {lost, []stored{{1, 0, 200}, {sameSegment, 202, 500}}, nil},
+		"that holder lost 140 ms":        {lost, []stored{{1, 0, 200}, {sameSegment, 207, 500}}, nil},
+		"that holder lost 160 ms":        {lost, []stored{{1, 0, 200}, {sameSegment, 208, 500}}, []Period{frames(200, 208)}},
 		"two packets between holders":    {lost, []stored{{1, 0, 200}, {1, 202, 500}}, []Period{frames(200, 202)}},
 		"a holder took over too late":    {interrupted, []stored{{1, 0, 200}, {1, 202, 500}}, []Period{frames(200, 202)}},
 		"that holder lacks a second":     {lost, []stored{{1, 0, 200}, {1, 250, 500}}, []Period{frames(200, 250)}},
@@ -186,6 +188,38 @@ func TestGapBetweenStandbysAfterAPowerCut(t *testing.T) {
 	got := periodsOf(finder.gaps("", []loss{{SSRC: 1, Kind: interrupted, Period: frames(100, 101)}}))
 	if want := []Period{frames(110, 113)}; !slices.Equal(got, want) {
 		t.Errorf("gaps %v, want %v", got, want)
+	}
+}
+
+// The standby lacks frame 200, and the home's copy of it may be lost. The frame is a gap if the standby took over at that time.
+func TestGapAtAChangeOfHome(t *testing.T) {
+	damage := []loss{{SSRC: 1, Kind: lost, Period: frames(100, 300)}}
+	for name, c := range map[string]struct {
+		homed, muted int // in frames
+		losses       []loss
+		removed      bool
+		want         []Period
+	}{
+		"the home's copy is damaged": {homed: 230, losses: damage, want: []Period{frames(200, 201)}},
+		"the home was removed":       {homed: 230, removed: true, want: []Period{frames(200, 201)}},
+		"the home's copy is intact":  {homed: 230},
+		"the home changed earlier":   {homed: 150, losses: damage},
+		"the home changed later":     {homed: 400, losses: damage},
+		"the speaker muted":          {homed: 230, muted: 200, losses: []loss{{SSRC: 1, Kind: lost, Period: frames(100, 600)}}},
+	} {
+		var packets []segment.Packet
+		for n := range 200 {
+			later := 201 + n + c.muted
+			packets = append(packets, segment.Packet{Seq: rotunda.Seq(n + 1), Origin: frames(n, n).From},
+				segment.Packet{Seq: rotunda.Seq(n + 202), Origin: frames(later, later).From})
+		}
+		standby := segment.Source{Track: segment.Track{SSRC: 1, Epoch: 1}, Read: func() ([]segment.Packet, error) { return packets, nil }}
+		homed := room.Recovery{At: time.UnixMicro(frames(c.homed, c.homed).From), Since: began, Speakers: []rotunda.SSRC{1}}
+		f := findGaps(Room{Speakers: map[rotunda.SSRC]bool{1: true}, Recoveries: []room.Recovery{homed}}, []segment.Source{standby})
+		f.lossesUnknown = c.removed
+		if got := periodsOf(f.gaps("", c.losses)); !slices.Equal(got, c.want) {
+			t.Errorf("%s: gaps %v, want %v", name, got, c.want)
+		}
 	}
 }
 
