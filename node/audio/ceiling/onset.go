@@ -73,8 +73,8 @@ func (s *limiterState) powerFromLast(n int64, newest []byte) float64 {
 	return powerFromStart((*opus.Decoder).Decode, packets[:n]...)
 }
 
-// sinceSteepRise returns the number of frames after the last one that a later frame above loudPower exceeds by the factor steepRise.
-// It returns 0 if that number is more than primeFrames.
+// sinceSteepRise returns the number of frames since the last steep rise, or 0 if that exceeds primeFrames.
+// A rise is steep if the power grows by the factor steepRise and exceeds loudPower.
 func (h *history) sinceSteepRise() int64 {
 	var peak float64
 	for n := int64(1); n <= primeFrames; n++ {

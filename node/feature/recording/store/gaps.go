@@ -15,7 +15,7 @@ import (
 const (
 	// gapMin is the shortest gap that is reported if no recorder has received its audio, as when a speaker's connection fails.
 	gapMin = 3 * time.Second
-	// gapFramesMin is the least number of frames that a speaker sends in gapMin, with DTX.
+	// gapFramesMin is the least number of frames that a speaker sends in gapMin, with DTX. Up to this many may be ordinary packet loss.
 	gapFramesMin = 7
 	// skipMax is how many consecutive frames a healthy stream may lack, because of packet loss or because they arrived after a mute.
 	skipMax = 25
@@ -52,15 +52,27 @@ type hole struct {
 // isHandover reports whether a few frames were lost between two holders, and not on the speaker's uplink. A longer hole may be a mute.
 func (h hole) isHandover() bool { return h.unspanned && h.Until-h.From < gapMin.Microseconds() }
 
-// isPacketLoss reports whether the hole lacks at most as many frames as the speaker's uplink or a mute commonly costs.
-func (h hole) isPacketLoss() bool {
-	return h.skipped() <= gapFramesMin || h.skipped() <= skipMax && h.Until-h.From >= gapMin.Microseconds()
+// isUploadPause reports whether the hole is a pause in uploaded audio, which skips numbers during DTX.
+func (h hole) isUploadPause() bool {
+	return h.before.epoch == segment.Backfill && h.skipped() > 0 && h.Until-h.From < holeMin.Microseconds()
 }
 
-// precedes reports whether a few frames were lost just before a recovery. A link between nodes may have failed then, so another
-// holder may have received them.
-func (h hole) precedes(r room.Recovery) bool {
-	return h.skipped() > 0 && h.Until-h.From < gapMin.Microseconds() && h.From <= r.At.UnixMicro() && h.Until > r.At.Add(-recoveryLead).UnixMicro()
+// isPause reports whether the hole is a pause in uploaded audio, or is too long for its missing frames, as at a mute.
+func (h hole) isPause() bool {
+	return h.isUploadPause() || h.Until-h.From > h.skipped()*frameMicros+holeMin.Microseconds()
+}
+
+// isOrdinary reports whether common packet loss on the speaker's uplink or a pause can explain the hole.
+func (h hole) isOrdinary() bool {
+	return h.skipped() <= gapFramesMin || h.skipped() <= skipMax && h.isPause()
+}
+
+// mayBeLinkFailure reports whether frames were lost just before the home changed or a node failed. Another holder may have received them.
+func (h hole) mayBeLinkFailure(r room.Recovery) bool {
+	if r.Unmixed || r.Republished || r.Suspending || h.skipped() <= 0 || h.isPause() {
+		return false
+	}
+	return h.From <= r.At.UnixMicro() && h.Until > r.At.Add(-recoveryLead).UnixMicro()
 }
 
 // missedStart returns the period of the first frames of the session that follows the hole, if a few of them are missing.
@@ -176,7 +188,7 @@ func (l loss) gapOf(h hole, ended time.Time) Period {
 			return Period{}
 		}
 	default:
-		if inner := h.From > l.From && h.Until < l.Until; inner && !h.isHandover() && h.isPacketLoss() {
+		if inner := h.From > l.From && h.Until < l.Until; inner && !h.isHandover() && h.isOrdinary() {
 			return Period{}
 		}
 	}
@@ -203,7 +215,8 @@ func recoveryGap(r room.Recovery, since time.Time, h hole) Period {
 		return Period{}
 	}
 	if h.skipped() > 0 {
-		if short := h.skipped() <= gapFramesMin || g.Until-g.From <= gapFramesMin*frameMicros; short && !h.isHandover() || h.From > at || h.Until <= split {
+		short := h.skipped() <= gapFramesMin || g.Until-g.From <= gapFramesMin*frameMicros
+		if short && !h.isHandover() || h.isUploadPause() || h.From > at || h.Until <= split {
 			return Period{}
 		}
 		return g
@@ -283,8 +296,7 @@ func (f *gapFinder) holes(v voice) []hole {
 		spanned := func(r run) bool {
 			return r.first.epoch == h.before.epoch && r.first.seq <= h.before.seq && r.last.seq >= h.after.seq
 		}
-		pause := h.before.epoch == segment.Backfill && h.Until-h.From < holeMin.Microseconds() // uploads skip numbers during DTX
-		holes[i].unspanned = h.skipped() > 0 && !pause && !slices.ContainsFunc(f.spans[v], spanned)
+		holes[i].unspanned = h.skipped() > 0 && !h.isUploadPause() && !slices.ContainsFunc(f.spans[v], spanned)
 	}
 	return holes
 }
@@ -335,7 +347,7 @@ func (f *gapFinder) gaps(language string, losses []loss) []Gap {
 			}
 			for _, h := range f.holes(voice{ssrc, r.Language}) {
 				all = append(all, f.outsideBreaks(recoveryGap(r, since, h), h, losses)...)
-				if !r.Unmixed && h.precedes(r) && f.mayHaveLost(voice{ssrc, r.Language}, h.Period, losses) {
+				if h.mayBeLinkFailure(r) && f.mayHaveLost(voice{ssrc, r.Language}, h.Period, losses) {
 					all = append(all, h.Period)
 				}
 				if at := r.At.UnixMicro(); f.lossesUnknown && r.Dropped && h.before.origin != 0 && h.contains(at) { // its recorder may have stopped

@@ -198,6 +198,7 @@ func TestGapAtAChangeOfHome(t *testing.T) {
 		homed, muted int // in frames
 		losses       []loss
 		removed      bool
+		republished  bool
 		want         []Period
 	}{
 		"the home's copy is damaged": {homed: 230, losses: damage, want: []Period{frames(200, 201)}},
@@ -205,7 +206,8 @@ func TestGapAtAChangeOfHome(t *testing.T) {
 		"the home's copy is intact":  {homed: 230},
 		"the home changed earlier":   {homed: 150, losses: damage},
 		"the home changed later":     {homed: 400, losses: damage},
-		"the speaker muted":          {homed: 230, muted: 200, losses: []loss{{SSRC: 1, Kind: lost, Period: frames(100, 600)}}},
+		"the speaker muted":          {homed: 230, muted: 50, losses: damage},
+		"the speaker reconnected":    {homed: 230, republished: true, losses: damage},
 	} {
 		var packets []segment.Packet
 		for n := range 200 {
@@ -214,11 +216,41 @@ func TestGapAtAChangeOfHome(t *testing.T) {
 				segment.Packet{Seq: rotunda.Seq(n + 202), Origin: frames(later, later).From})
 		}
 		standby := segment.Source{Track: segment.Track{SSRC: 1, Epoch: 1}, Read: func() ([]segment.Packet, error) { return packets, nil }}
-		homed := room.Recovery{At: time.UnixMicro(frames(c.homed, c.homed).From), Since: began, Speakers: []rotunda.SSRC{1}}
+		homed := room.Recovery{At: time.UnixMicro(frames(c.homed, c.homed).From), Since: began, Speakers: []rotunda.SSRC{1}, Republished: c.republished}
 		f := findGaps(Room{Speakers: map[rotunda.SSRC]bool{1: true}, Recoveries: []room.Recovery{homed}}, []segment.Source{standby})
 		f.lossesUnknown = c.removed
 		if got := periodsOf(f.gaps("", c.losses)); !slices.Equal(got, c.want) {
 			t.Errorf("%s: gaps %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+// A speaker pauses after frame 199. Another copy is damaged, and the home may change at frame 230.
+func TestPausesAreNotGaps(t *testing.T) {
+	for name, c := range map[string]struct {
+		epoch           rotunda.Epoch
+		length, skipped int // in frames
+		homed           bool
+	}{
+		"DTX in an upload":                   {epoch: segment.Backfill, length: 19, skipped: 19},
+		"DTX in an upload before a recovery": {epoch: segment.Backfill, length: 19, skipped: 19, homed: true},
+		"a mute that drops ten frames":       {epoch: 1, length: 50, skipped: 10},
+	} {
+		var packets []segment.Packet
+		for n := range 400 {
+			seq := rotunda.Seq(n + 1)
+			if n >= 200 {
+				n, seq = n+c.length, seq+rotunda.Seq(c.skipped)
+			}
+			packets = append(packets, segment.Packet{Seq: seq, Origin: frames(n, n).From})
+		}
+		r := Room{Speakers: map[rotunda.SSRC]bool{1: true}}
+		if c.homed {
+			r.Recoveries = []room.Recovery{{At: time.UnixMicro(frames(230, 230).From), Since: began, Speakers: []rotunda.SSRC{1}}}
+		}
+		source := segment.Source{Track: segment.Track{SSRC: 1, Epoch: c.epoch}, Read: func() ([]segment.Packet, error) { return packets, nil }}
+		if got := findGaps(r, []segment.Source{source}).gaps("", []loss{{SSRC: 1, Kind: lost, Period: frames(100, 300)}}); len(got) > 0 {
+			t.Errorf("%s: gaps %v, want none", name, got)
 		}
 	}
 }
