@@ -79,6 +79,10 @@ func (sh *shard) send(now time.Time, n *Session, index int, maker egress.Maker, 
 	t := &n.tracks[index]
 	was, _, _ := t.splice.Back(0)
 	sequence, timestamp, begun := t.splice.Number(now, maker, j.sequence, j.timestamp)
+	if t.splice.IsStale(sequence) {
+		sh.server.metrics.EgressDropped.With("duplicate").Inc()
+		return
+	}
 	if step := int16(sequence - t.sent.Next(sequence)); step != 0 {
 		t.skipped.Add(max(int32(step), -1)) // a late packet fills one gap
 	}
@@ -88,6 +92,8 @@ func (sh *shard) send(now time.Time, n *Session, index int, maker egress.Maker, 
 		if begun { // it has a mark that is the track's own
 			t.series = sequence + 1
 		}
+	} else if age := int16(sequence - t.series); age > egress.SpliceHorizon || age < -egress.SpliceHorizon {
+		t.series = sequence - egress.SpliceHorizon
 	}
 	h := t.header(j, sequence, timestamp)
 	h.Marker = h.Marker || begun

@@ -2,6 +2,7 @@ package media
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,4 +36,52 @@ func TestProgramResumesAfterALongSpeech(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Frame 101 never arrives, so its sequence number is unused when the track changes its source. A late frame must not take that number.
+func TestLateFrameFromBeforeAChangeOfSource(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, w := still(t, nil, 1)
+		r := s.Room()
+		e := join(t, s, w, r, offered(), srtp.GCM)
+		s.work()
+		play := func(frames ...int) (sent []uint16) {
+			for _, n := range frames {
+				r.Program(time.Now(), speech(n))
+				s.work()
+			}
+			for _, p := range e.got() {
+				sent = append(sent, p.seq)
+			}
+			return sent
+		}
+		play(100, 102)
+		for _, hears := range []bool{false, true} {
+			e.n.Hear(hears)
+			s.work()
+		}
+		if got, want := play(200, 202, 198, 201, 195), []uint16{103, 105, 104}; !slices.Equal(got, want) {
+			t.Errorf("sent the packets %v, want %v", got, want)
+		}
+	})
+}
+
+// Sequence numbers wrap every 22 minutes.
+func TestPacketsAreResentThroughoutALongSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, w := still(t, nil, 1)
+		r := s.Room()
+		e := join(t, s, w, r, offered(), srtp.GCM)
+		s.work()
+		for n, step := 100, 1000; n < 300_000; n, step = n+step, step+1000 {
+			r.Program(time.Now(), speech(n))
+			s.work()
+			sent := e.got()
+			e.n.shard.order(order{kind: orderAgain, session: e.n, missing: rtp.Missing{Sequence: uint16(n)}})
+			s.work()
+			if got := w.take(e.at); len(got) != 1 || !bytes.Equal(got[0], sent[0].encrypted) {
+				t.Fatalf("packet %d was resent %d times, want one identical copy", n, len(got))
+			}
+		}
+	})
 }

@@ -21,8 +21,12 @@ type Splice struct {
 	ts     uint32 // its timestamp
 	at     time.Time
 	addSeq uint16
+	since  uint16 // how many of the numbers up to seq belong to the current maker; at most SpliceHorizon
 	addTS  uint32
 }
+
+// SpliceHorizon is the number of packets for which a track records its last change of source. It keeps comparisons from wrapping.
+const SpliceHorizon = 1 << 14
 
 // Number returns the track's own numbers for a packet that maker numbered in a way of its own. A new maker's first packet goes
 // right behind the last one sent; where its clock is another one too, its timestamp is as much later as it is, and begun says
@@ -31,11 +35,11 @@ type Splice struct {
 // (RFC 3711 §3.3.1).
 func (s *Splice) Number(now time.Time, maker Maker, sequence uint16, timestamp uint32) (seq uint16, ts uint32, begun bool) {
 	if !s.begun {
-		s.begun, s.maker = true, maker
+		s.begun, s.maker, s.since = true, maker, SpliceHorizon
 		s.addSeq = sequence & (1 << 15) // the same as taking it away
 		s.seq, s.ts = sequence+s.addSeq-1, timestamp
 	} else if maker != s.maker {
-		s.addSeq = s.seq + 1 - sequence
+		s.addSeq, s.since = s.seq+1-sequence, 0
 		if begun = maker.Clock != s.maker.Clock; begun {
 			elapsed := max(rotunda.FrameDuration, now.Sub(s.at).Round(rotunda.FrameDuration))
 			s.addTS = s.ts + uint32(rotunda.TicksIn(elapsed)) - timestamp
@@ -43,11 +47,15 @@ func (s *Splice) Number(now time.Time, maker Maker, sequence uint16, timestamp u
 		s.maker = maker
 	}
 	seq, ts = sequence+s.addSeq, timestamp+s.addTS
-	if int16(seq-s.seq) > 0 {
-		s.seq, s.ts, s.at = seq, ts, now
+	if ahead := seq - s.seq; int16(ahead) > 0 {
+		s.seq, s.ts, s.at, s.since = seq, ts, now, min(s.since+ahead, SpliceHorizon)
 	}
 	return seq, ts, begun
 }
+
+// IsStale reports whether seq, a result of Number, precedes the last change of maker or is at least SpliceHorizon packets old.
+// Such a packet must be dropped.
+func (s *Splice) IsStale(seq uint16) bool { return s.seq-seq >= s.since }
 
 // Back is the inverse of Number for packets of the maker that numbered last: what sequence was in its way of numbering, and how
 // much later the track's timestamps are than its.
