@@ -117,15 +117,19 @@ func (a *aligner) read(source Source) {
 }
 
 // restarts reports whether a packet belongs to a later session than newest, although both have the same epoch. The two sides of a
-// partition can assign the same epoch, and each session numbers its packets from 1.
-func restarts(p, newest Packet) bool {
-	return p.Seq <= newest.Seq && p.Origin-newest.Origin > stepMin.Microseconds() && !p.precedes(newest)
+// partition can assign the same epoch, and each session numbers its packets from 1. first is the earliest packet of newest's session.
+func restarts(p, first, newest Packet) bool {
+	conflicts := p.Seq == first.Seq && p.Timestamp != first.Timestamp
+	return p.Seq <= newest.Seq && p.Origin-newest.Origin > stepMin.Microseconds() && (conflicts || !p.precedes(newest))
 }
 
 // precedes reports whether p has the timestamp of a packet that the other one has overtaken.
 func (p Packet) precedes(other Packet) bool {
 	return Ticks(other.Timestamp-p.Timestamp) < ticks(time.Minute)
 }
+
+// numbers returns p without its payload, so that the result does not retain a segment.
+func (p Packet) numbers() Packet { return Packet{Seq: p.Seq, Timestamp: p.Timestamp, Origin: p.Origin} }
 
 // sessionOf returns the session to which a packet belongs.
 func (a *aligner) sessionOf(epoch rotunda.Epoch, p Packet) *session {
@@ -134,8 +138,8 @@ func (a *aligner) sessionOf(epoch rotunda.Epoch, p Packet) *session {
 	for i > 0 && p.Origin < all[i].begun {
 		i--
 	}
-	if i < 0 || i == len(all)-1 && restarts(p, all[i].newest) {
-		s := &session{epoch: epoch, begun: p.Origin, newest: p}
+	if i < 0 || i == len(all)-1 && restarts(p, all[i].first, all[i].newest) {
+		s := &session{epoch: epoch, begun: p.Origin, first: p.numbers(), newest: p.numbers()}
 		if i >= 0 {
 			s.begun = (p.Origin + all[i].newest.Origin) / 2
 		}
@@ -143,7 +147,9 @@ func (a *aligner) sessionOf(epoch rotunda.Epoch, p Packet) *session {
 		return s
 	}
 	if p.Seq > all[i].newest.Seq {
-		all[i].newest = Packet{Seq: p.Seq, Timestamp: p.Timestamp, Origin: p.Origin}
+		all[i].newest = p.numbers()
+	} else if p.Seq < all[i].first.Seq {
+		all[i].first = p.numbers()
 	}
 	return all[i]
 }
@@ -176,6 +182,7 @@ func (q *queued) after(other *queued) Ticks { return Ticks(int32(q.Timestamp - o
 type session struct {
 	epoch   rotunda.Epoch
 	begun   int64    // the Origin that separates it from an earlier session with the same epoch
+	first   Packet   // the one with the lowest number that was read
 	newest  Packet   // the one with the highest number that was read
 	queue   []queued // in sequence order
 	started bool

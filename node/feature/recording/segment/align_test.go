@@ -71,6 +71,10 @@ func TestAlign(t *testing.T) {
 			p.Timestamp += 1 << 30
 			return true
 		}}}, 10 * time.Millisecond, 900, 1},
+		"similar timestamps in one epoch": {[]sender{{until: second}, {from: 12 * second, until: 20 * second, change: func(_ time.Duration, p *Packet) bool {
+			p.Timestamp -= 3 * 48000
+			return true
+		}}}, 10 * time.Millisecond, 450, 1},
 		"jitter":                    {[]sender{{until: 3 * minute}}, 10 * time.Millisecond, 9000, 0},
 		"copies":                    {[]sender{{until: 2 * minute}, {until: 70 * second}}, 10 * time.Millisecond, 6000, 0},
 		"fast clock":                {[]sender{{until: 20 * minute, ppm: 200, pauses: true}}, 10 * time.Millisecond, 45000, 0},

@@ -26,6 +26,7 @@ type placer struct {
 
 // placement describes the newest packet of a microphone session.
 type placement struct {
+	first           Packet // the first one that was placed
 	seq             rotunda.Seq
 	end, arrived    Ticks  // its end on the grid, and according to its Origin
 	expected, spoke uint32 // the timestamps of its end and of the last packet that was not quiet
@@ -42,8 +43,8 @@ func (pl *placer) place(packets []trackPacket) (at Ticks, ok bool) {
 	p := &packets[0]
 	period := p.arrival.floor(ticks(anchorPeriod))
 	t, known := pl.tracks[p.Track]
-	if known = known && !restarts(p.Packet, Packet{Seq: t.seq, Timestamp: t.expected, Origin: t.arrived.Micros()}); !known {
-		t = &placement{end: leastDelayed(packets).round(frameTicks), expected: p.Timestamp, spoke: p.Timestamp, period: period}
+	if known = known && !restarts(p.Packet, t.first, Packet{Seq: t.seq, Timestamp: t.expected, Origin: t.arrived.Micros()}); !known {
+		t = &placement{first: p.numbers(), end: leastDelayed(packets).round(frameTicks), expected: p.Timestamp, spoke: p.Timestamp, period: period}
 		pl.tracks[p.Track] = t
 	}
 	gap := Ticks(int32(p.Timestamp - t.expected))

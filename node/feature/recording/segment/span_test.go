@@ -70,12 +70,17 @@ func TestEveryPacketOnce(t *testing.T) {
 
 // Both sides of a partition have assigned the same epoch, so the numbers of the second session repeat those of the first.
 func TestTwoSessionsInOneEpoch(t *testing.T) {
+	t.Run("unrelated timestamps", func(t *testing.T) { testTwoSessionsInOneEpoch(t, 1<<30) })
+	t.Run("timestamps like those of late packets", func(t *testing.T) { testTwoSessionsInOneEpoch(t, -3*48000) })
+}
+
+func testTwoSessionsInOneEpoch(t *testing.T, shift int) {
 	var sources []segment.Source
 	for session := range 2 {
 		packets := make([]segment.Packet, 200)
 		for i := range packets {
 			packets[i] = segment.Packet{
-				Seq: rotunda.Seq(i + 1), Timestamp: uint32(session<<30 + i*rotunda.FrameTicks), Origin: began.UnixMicro() + int64(250*session+i)*20_000,
+				Seq: rotunda.Seq(i + 1), Timestamp: uint32(session*shift + i*rotunda.FrameTicks), Origin: began.UnixMicro() + int64(250*session+i)*20_000,
 				Level: 20, Payload: binary.BigEndian.AppendUint32([]byte{0xf8}, uint32(i)),
 			}
 		}
