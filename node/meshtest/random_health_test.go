@@ -123,11 +123,14 @@ func (s *story) observeUntil(done <-chan struct{}) {
 		}
 		found := s.findings()
 		s.history.mu.Lock()
-		silenced, hostAt := s.checkUsers(found), s.hostAt
+		silenced, hostAt := s.checkUsers(found), []rotunda.NodeID{s.hostAt}
+		if s.namedAt.After(s.hostAnswered) { // health has named a problem since the last refusal, and the host may now be trying a dead node
+			hostAt = append(hostAt, s.hostTried)
+		}
 		s.checkCauses(found)
 		unrecorded := s.cannotRecord()
 		s.history.mu.Unlock()
-		if len(silenced) > 0 && !s.isListedAsDead(hostAt) {
+		if len(silenced) > 0 && !slices.ContainsFunc(hostAt, s.isListedAsDead) {
 			s.t.Errorf("%s: users on %v have heard no audio for %v, and no node names a problem", clock(time.Now()), silenced, harmMax)
 		}
 		if !unrecorded {

@@ -123,9 +123,11 @@ func (s *story) speak(ctx context.Context, r *rand.Rand, p *storySpeaker) {
 		at, from := pick(r, slices.DeleteFunc(nodes, func(at *storyServer) bool { return tried[at] })), time.Now()
 		running := at.Node().Running()
 		publisher, err := s.publish(ctx, p.User, at)
-		if p == s.host && (err == nil || running && at.Node().Running()) {
+		if p == s.host {
 			s.history.mu.Lock()
-			s.hostAt = at.ID
+			if s.hostTried = at.ID; err == nil || running && at.Node().Running() {
+				s.hostAt, s.hostAnswered = at.ID, time.Now()
+			}
 			s.history.mu.Unlock()
 		}
 		if tried[at] = true; err != nil {
