@@ -9,6 +9,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -252,6 +253,9 @@ func (c *Client) Send(ctx context.Context, method, path string, body io.Reader, 
 	req.Header.Set("Accept", accept)
 	if token := c.Token(); token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
+		if method != http.MethodGet && method != http.MethodHead { // net/http then repeats the write if its idle connection has just been closed
+			req.Header.Set("Idempotency-Key", rand.Text())
+		}
 	}
 	c.writes.demand(req)
 	res, err := redirect.Do(c.http, req)

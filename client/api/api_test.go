@@ -26,3 +26,24 @@ func TestTokenIsRenewed(t *testing.T) {
 		t.Errorf("the token is %q, want the fresh one", got)
 	}
 }
+
+// A node may close an idle connection just as the client sends a write on it.
+func TestWriteIsRepeatedIfItsConnectionCloses(t *testing.T) {
+	keys := make(chan string, 4)
+	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if keys <- r.Header.Get("Idempotency-Key"); len(keys) == 2 {
+			panic(http.ErrAbortHandler)
+		}
+	}))
+	defer s.Close()
+	c := New(s.URL, s.Client())
+	c.bearer.set("token")
+	for range 2 {
+		if err := c.Call(t.Context(), http.MethodPatch, "/v1/rooms/r", map[string]string{"title": "T"}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if first, second, repeated := <-keys, <-keys, <-keys; first == second || second != repeated {
+		t.Errorf("the keys are %q, %q and %q; want a new one for each write, and the same one for its repetition", first, second, repeated)
+	}
+}
