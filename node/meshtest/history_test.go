@@ -84,11 +84,11 @@ type history struct {
 	sessions   []*session
 	unfinished bool // the operator's command has failed, and has not been repeated
 
-	hostAt       rotunda.NodeID               // the last running node that accepted or refused the host's microphone
-	hostAnswered time.Time                    // when it did
-	hostTried    rotunda.NodeID               // the last node on which the host tried, whether it was running or not
-	heardHost    map[rotunda.NodeID]time.Time // when the listener at each node last heard the host
-	seenDown     map[rotunda.NodeID]time.Time // when each node was last seen not to run
+	hostAt      rotunda.NodeID               // the last running node that accepted or refused the host's microphone
+	hostRefused time.Time                    // when it refused; zero if it accepted
+	hostTried   rotunda.NodeID               // the node of the host's last completed attempt to publish
+	heardHost   map[rotunda.NodeID]time.Time // when the listener at each node last heard the host
+	seenDown    map[rotunda.NodeID]time.Time // when each node was last seen not to run
 }
 
 func (h *history) addRequest(r request) {

@@ -124,7 +124,8 @@ func (s *story) observeUntil(done <-chan struct{}) {
 		found := s.findings()
 		s.history.mu.Lock()
 		silenced, hostAt := s.checkUsers(found), []rotunda.NodeID{s.hostAt}
-		if s.namedAt.After(s.hostAnswered) { // health has named a problem since the last refusal, and the host may now be trying a dead node
+		// If health has named a problem since a recent refusal, the host may now be trying a dead node.
+		if time.Since(s.hostRefused) < harmMax && s.namedAt.After(s.hostRefused) {
 			hostAt = append(hostAt, s.hostTried)
 		}
 		s.checkCauses(found)

@@ -126,7 +126,9 @@ func (s *story) speak(ctx context.Context, r *rand.Rand, p *storySpeaker) {
 		if p == s.host {
 			s.history.mu.Lock()
 			if s.hostTried = at.ID; err == nil || running && at.Node().Running() {
-				s.hostAt, s.hostAnswered = at.ID, time.Now()
+				if s.hostAt, s.hostRefused = at.ID, time.Now(); err == nil {
+					s.hostRefused = time.Time{}
+				}
 			}
 			s.history.mu.Unlock()
 		}
