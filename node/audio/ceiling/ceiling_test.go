@@ -202,6 +202,35 @@ func TestCallersShareTheCeiling(t *testing.T) {
 	}
 }
 
+// The floor plays at full volume in an interpretation channel until the interpreter starts.
+func TestInterpreterSharesTheCeilingWithTheFloor(t *testing.T) {
+	var group ceiling.Group
+	now := start
+	speak := func(length int, ssrc rotunda.SSRC, languages ...string) []float32 {
+		var steps []func(n int) []byte
+		for i, language := range languages {
+			limiter, frames := group.NewLimiter(ssrc+rotunda.SSRC(i), language), measured(encode(celt, tone(float64(300+110*i), .45, 1)))
+			steps = append(steps, func(n int) []byte { return bytes.Clone(limiter.Limit(now, frames[n]).Payload) })
+		}
+		received := make([][][]byte, len(steps))
+		for n := range length {
+			now = now.Add(rotunda.FrameDuration)
+			for i, step := range steps {
+				received[i] = append(received[i], step(n))
+			}
+		}
+		return decode(received...)
+	}
+	floor := speak(8, 1, "", "", "")
+	interpreter := speak(50, 4, "es")
+	if got := ceilingtest.Loudest(slices.Concat(floor, interpreter)); !got.Within(ceilingtest.Together) {
+		t.Errorf("the channel reaches %v, want at most %v", got, ceilingtest.Together)
+	}
+	if got := ceilingtest.Loudest(interpreter); got.Momentary < -24 {
+		t.Errorf("the interpreter reaches %v, want them to be audible", got)
+	}
+}
+
 // startsAsBlast reports whether a decoder that starts at the first frame that is limited would play the original above the ceiling.
 func startsAsBlast(packets [][]byte) bool {
 	limiter := new(ceiling.Group).NewLimiter(1, "")

@@ -29,18 +29,19 @@ func (v *voice) within(now time.Time, frames int64) bool {
 	return now.Sub(v.heard) < time.Duration(frames)*rotunda.FrameDuration
 }
 
-// NewLimiter returns a limiter for one stream of a speaker. Only speakers of the same language count towards each other's sum.
+// NewLimiter returns a limiter for one stream of a speaker. Speakers of one language count towards each other's sum. The floor, whose
+// language is empty, also counts towards an interpreter's, because it plays at full volume until the interpreter starts.
 func (g *Group) NewLimiter(ssrc rotunda.SSRC, language string) *Limiter {
 	return &Limiter{group: g, ssrc: ssrc, language: language}
 }
 
-// others returns the energies of the speakers who are heard together with v, and how many of them are limited.
+// others returns the energies of the speakers who are heard together with v, and how many of those in its language are limited.
 func (g *Group) others(v *voice) (played energies, limited int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for i := range g.voices {
 		o := &g.voices[i]
-		if o.ssrc == v.ssrc || o.language != v.language {
+		if o.ssrc == v.ssrc || o.language != v.language && o.language != "" {
 			continue
 		}
 		for w, frames := range windows {
@@ -48,7 +49,7 @@ func (g *Group) others(v *voice) (played energies, limited int) {
 				played[w] += o.played[w]
 			}
 		}
-		if o.limited && o.within(v.heard, momentary) {
+		if o.limited && o.language == v.language && o.within(v.heard, momentary) {
 			limited++
 		}
 	}

@@ -266,7 +266,11 @@ func testCeiling(t *testing.T, blasting int, limit ceilingtest.Loudness) {
 			heard[name] = r.file(r.host, "/recording"+suffix)
 		}
 		for name, audio := range heard {
-			wantLimited(t, name, audio, limit)
+			want := limit
+			if strings.HasSuffix(name, "in Spanish") { // the floor plays at full volume until the interpreter starts, so one window can have both
+				want.Momentary = ceilingtest.Together.Momentary
+			}
+			wantLimited(t, name, audio, want)
 		}
 		if heard["getSpeakerTrack"] = r.file(r.host, "/recording/tracks/"+r.callers[0].ID()); loudest(heard["getSpeakerTrack"]) < blastLUFS {
 			t.Errorf("the caller's track reaches %.1f LUFS, want the original", loudest(heard["getSpeakerTrack"]))
