@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control"
 	"rotunda/control/caption"
 	"rotunda/control/room"
 	"rotunda/internal/peercall"
@@ -129,7 +130,8 @@ func (c *roomCaptions) prepare(ctx context.Context, posts []caption.Post) ([]cap
 	for _, p := range cleaned {
 		if !s.Captions.HasLanguage(p.Language) {
 			var err error
-			if s, err = c.host.Control.Do(ctx, s.ID, room.Actor{System: true}, room.AddCaptionLanguage{Language: p.Language}); err != nil {
+			// Commands of one kind would count as repetitions under the request's idempotency key.
+			if s, err = c.host.Control.Do(control.WithKey(ctx, ""), s.ID, room.Actor{System: true}, room.AddCaptionLanguage{Language: p.Language}); err != nil {
 				return nil, err
 			}
 			c.update(s)

@@ -99,6 +99,23 @@ func TestLiveCaptions(t *testing.T) {
 	})
 }
 
+func TestCaptionPostWithAKeyAddsAllItsLanguages(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ada := meshtest.StartNodes(t, 1, captions.Feature()).Nth(0).Guest("Ada")
+		room := ada.CreateTitledRoom("Captions")
+		lines := []caption.Post{{Language: "en", Text: "Welcome"}, {Language: "es", Text: "Bienvenidos"}}
+		if status, body := ada.Try("POST", "/rooms/"+room+"/captions", map[string]any{"lines": lines}, "k1"); status != http.StatusNoContent {
+			t.Fatalf("the response is %d %s", status, body)
+		}
+		var view struct{ Captions struct{ Languages []string } }
+		ada.Do("GET", "/rooms/"+room, nil, &view, http.StatusOK)
+		if got := view.Captions.Languages; !slices.Equal(got, []string{"en", "es"}) {
+			t.Errorf("the languages are %v, want en and es", got)
+		}
+	})
+}
+
 // The home fails, and follows the host's microphone to a node that was not the standby.
 func TestCaptionHistoryFollowsTheHost(t *testing.T) {
 	t.Parallel()
