@@ -117,10 +117,20 @@ func (a *aligner) read(source Source) {
 }
 
 // restarts reports whether a packet belongs to a later session than newest, although both have the same epoch. The two sides of a
-// partition can assign the same epoch, and each session numbers its packets from 1. first is the earliest packet of newest's session.
+// partition can assign the same epoch, and each session numbers its packets from 1. first is an early packet of newest's session.
 func restarts(p, first, newest Packet) bool {
-	conflicts := p.Seq == first.Seq && p.Timestamp != first.Timestamp
-	return p.Seq <= newest.Seq && p.Origin-newest.Origin > stepMin.Microseconds() && (conflicts || !p.precedes(newest))
+	return p.Seq <= newest.Seq && p.Origin-newest.Origin > stepMin.Microseconds() && (p.conflicts(first) || !p.precedes(newest))
+}
+
+// conflicts reports whether two packets cannot be from one session, because their numbers and their timestamps are in different orders.
+func (p Packet) conflicts(other Packet) bool {
+	switch {
+	case p.Seq < other.Seq:
+		return other.precedes(p)
+	case p.Seq > other.Seq:
+		return p.precedes(other)
+	}
+	return p.Timestamp != other.Timestamp
 }
 
 // precedes reports whether p has the timestamp of a packet that the other one has overtaken.

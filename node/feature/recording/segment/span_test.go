@@ -70,11 +70,14 @@ func TestEveryPacketOnce(t *testing.T) {
 
 // Both sides of a partition have assigned the same epoch, so the numbers of the second session repeat those of the first.
 func TestTwoSessionsInOneEpoch(t *testing.T) {
-	t.Run("unrelated timestamps", func(t *testing.T) { testTwoSessionsInOneEpoch(t, 1<<30) })
-	t.Run("timestamps like those of late packets", func(t *testing.T) { testTwoSessionsInOneEpoch(t, -3*48000) })
+	t.Run("unrelated timestamps", func(t *testing.T) { testTwoSessionsInOneEpoch(t, 1<<30, [2]int{}) })
+	t.Run("timestamps like those of late packets", func(t *testing.T) { testTwoSessionsInOneEpoch(t, -3*48000, [2]int{}) })
+	t.Run("the second lacks its first packet", func(t *testing.T) { testTwoSessionsInOneEpoch(t, -3*48000, [2]int{0, 1}) })
+	t.Run("the first lacks its first packet", func(t *testing.T) { testTwoSessionsInOneEpoch(t, 48000, [2]int{1, 0}) })
 }
 
-func testTwoSessionsInOneEpoch(t *testing.T, shift int) {
+// testTwoSessionsInOneEpoch shifts the second session's timestamps. lost is the number of packets that each session lacks at its start.
+func testTwoSessionsInOneEpoch(t *testing.T, shift int, lost [2]int) {
 	var sources []segment.Source
 	for session := range 2 {
 		packets := make([]segment.Packet, 200)
@@ -84,7 +87,7 @@ func testTwoSessionsInOneEpoch(t *testing.T, shift int) {
 				Level: 20, Payload: binary.BigEndian.AppendUint32([]byte{0xf8}, uint32(i)),
 			}
 		}
-		sources = append(sources, sourceOf(1, 1, packets))
+		sources = append(sources, sourceOf(1, 1, packets[lost[session]:]))
 	}
 	played := 0
 	_, err := play(sources, opus.Codecs(), func(_ time.Time, f *rotunda.Frame) error {
@@ -93,7 +96,7 @@ func testTwoSessionsInOneEpoch(t *testing.T, shift int) {
 		}
 		return nil
 	})
-	if played != 400 || err != nil {
-		t.Errorf("%d packets were played (%v), want 400", played, err)
+	if want := 400 - lost[0] - lost[1]; played != want || err != nil {
+		t.Errorf("%d packets were played (%v), want %d", played, err, want)
 	}
 }
