@@ -142,13 +142,15 @@ func Connect(at Target) *Client {
 	return c
 }
 
+const guestsPath = "/v1/guests"
+
 // SignIn returns a client that uses at.Token. If there is no token, it signs in as a new guest with the given name. It
 // returns a TokenError for a malformed token.
 func SignIn(ctx context.Context, at Target, name string) (*Client, error) {
 	c := Connect(at)
 	if at.Token == "" {
 		var guest struct{ Token string }
-		if err := c.Call(ctx, http.MethodPost, "/v1/guests", map[string]string{"name": name}, &guest); err != nil {
+		if err := c.Call(ctx, http.MethodPost, guestsPath, map[string]string{"name": name}, &guest); err != nil {
 			if HasStatus(err, http.StatusForbidden) || HasStatus(err, http.StatusUnauthorized) {
 				return nil, fmt.Errorf("%s does not allow guests (%w): pass a token with --token", c.Base, err)
 			}
@@ -240,6 +242,9 @@ func (c *Client) Call(ctx context.Context, method, path string, body, into any) 
 	return nil
 }
 
+// markRepeatable lets net/http repeat a harmless write if its idle connection has just been closed. A header without values is not sent.
+func markRepeatable(req *http.Request) { req.Header["Idempotency-Key"] = nil }
+
 // Send sends one request and returns a successful response, whose body the caller must close. An error response is
 // returned as an *Error.
 func (c *Client) Send(ctx context.Context, method, path string, body io.Reader, accept string) (*http.Response, error) {
@@ -256,6 +261,8 @@ func (c *Client) Send(ctx context.Context, method, path string, body io.Reader, 
 		if method != http.MethodGet && method != http.MethodHead { // net/http then repeats the write if its idle connection has just been closed
 			req.Header.Set("Idempotency-Key", rand.Text())
 		}
+	} else if path == guestsPath {
+		markRepeatable(req)
 	}
 	c.writes.demand(req)
 	res, err := redirect.Do(c.http, req)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 )
 
@@ -45,5 +46,21 @@ func TestWriteIsRepeatedIfItsConnectionCloses(t *testing.T) {
 	}
 	if first, second, repeated := <-keys, <-keys, <-keys; first == second || second != repeated {
 		t.Errorf("the keys are %q, %q and %q; want a new one for each write, and the same one for its repetition", first, second, repeated)
+	}
+}
+
+func TestSignInIsRepeatedIfItsConnectionCloses(t *testing.T) {
+	var requests atomic.Int32
+	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		if requests.Add(1) == 2 {
+			panic(http.ErrAbortHandler)
+		}
+	}))
+	defer s.Close()
+	c := New(s.URL, s.Client())
+	for range 2 {
+		if err := c.Call(t.Context(), http.MethodPost, guestsPath, map[string]string{"name": "Ada"}, nil); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

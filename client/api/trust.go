@@ -173,6 +173,7 @@ func (t *trust) exchangeAt(ctx context.Context, core string, id rotunda.RoomID, 
 		return nil, err
 	}
 	req.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
+	markRepeatable(req)
 	res, err := t.http.Do(req)
 	if err != nil {
 		return nil, err
