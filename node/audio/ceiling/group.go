@@ -22,6 +22,29 @@ type voice struct {
 	played   energies // the sums of out
 	limited  bool
 	heard    time.Time
+
+	spoke, started time.Time // of the last frame of speech, and of the first one after a long pause
+}
+
+// pauseFrames is the shortest pause after which the mixer stops ducking the floor.
+const pauseFrames = 3 * second / 2
+
+func framesIn(d time.Duration) int64 { return int64(d / rotunda.FrameDuration) }
+
+// hear records the arrival of a frame with the given power.
+func (v *voice) hear(now time.Time, power float64) {
+	if v.heard = now; framesIn(now.Sub(v.spoke)) >= pauseFrames {
+		v.started = now
+	}
+	if power > reservedPower {
+		v.spoke = now
+	}
+}
+
+// playedBefore returns the energy of v's last n frames before t.
+func (v *voice) playedBefore(t time.Time, n int64) float64 {
+	later := framesIn(v.heard.Sub(t))
+	return v.out.sum(v.out.newest-max(0, later), n+min(0, later))
 }
 
 // within reports whether v was heard in the given number of frames before now.
@@ -29,8 +52,8 @@ func (v *voice) within(now time.Time, frames int64) bool {
 	return now.Sub(v.heard) < time.Duration(frames)*rotunda.FrameDuration
 }
 
-// NewLimiter returns a limiter for one stream of a speaker. Speakers of one language count towards each other's sum. The floor, whose
-// language is empty, also counts towards an interpreter's, because it plays at full volume until the interpreter starts.
+// NewLimiter returns a limiter for one stream of a speaker. Speakers of one language count towards each other's sum. An interpreter's
+// sum also includes what the floor, whose language is empty, played before the interpreter started to speak and ducked it.
 func (g *Group) NewLimiter(ssrc rotunda.SSRC, language string) *Limiter {
 	return &Limiter{group: g, ssrc: ssrc, language: language}
 }
@@ -41,12 +64,16 @@ func (g *Group) others(v *voice) (played energies, limited int) {
 	defer g.mu.Unlock()
 	for i := range g.voices {
 		o := &g.voices[i]
-		if o.ssrc == v.ssrc || o.language != v.language && o.language != "" {
+		if o.ssrc == v.ssrc {
 			continue
 		}
 		for w, frames := range windows {
-			if o.within(v.heard, frames) {
+			switch {
+			case !o.within(v.heard, frames):
+			case o.language == v.language:
 				played[w] += o.played[w]
+			case o.language == "":
+				played[w] += o.playedBefore(v.started, frames+1-framesIn(v.heard.Sub(v.started)))
 			}
 		}
 		if o.limited && o.language == v.language && o.within(v.heard, momentary) {
@@ -63,7 +90,7 @@ func (g *Group) earlier(v *voice) (h history) {
 	for i := range g.voices {
 		if o := &g.voices[i]; o.ssrc == v.ssrc {
 			h = o.out
-			h.advance(max(0, int64(v.heard.Sub(o.heard)/rotunda.FrameDuration)-1))
+			h.advance(max(0, framesIn(v.heard.Sub(o.heard))-1))
 		}
 	}
 	return h

@@ -54,7 +54,7 @@ func (l *Limiter) Limit(now time.Time, f *rotunda.Frame) *rotunda.Frame {
 		}
 	}
 	s, v, power := l.state, &l.state.voice, powers[f.Loudness]
-	v.heard = now
+	v.hear(now, power)
 	others, limited := l.group.others(v)
 	if n := framesBetween(s.timestamp, f.Timestamp); n > 0 {
 		s.timestamp = f.Timestamp
