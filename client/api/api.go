@@ -242,7 +242,8 @@ func (c *Client) Call(ctx context.Context, method, path string, body, into any) 
 	return nil
 }
 
-// markRepeatable lets net/http repeat a harmless write if its idle connection has just been closed. A header without values is not sent.
+// markRepeatable lets net/http repeat a harmless write if its idle connection has just been closed. net/http repeats a request
+// that has an Idempotency-Key entry, and does not send the header if its value is nil.
 func markRepeatable(req *http.Request) { req.Header["Idempotency-Key"] = nil }
 
 // Send sends one request and returns a successful response, whose body the caller must close. An error response is

@@ -49,17 +49,36 @@ func TestWriteIsRepeatedIfItsConnectionCloses(t *testing.T) {
 	}
 }
 
-func TestSignInIsRepeatedIfItsConnectionCloses(t *testing.T) {
+// closeAtSecondRequest starts a server that closes the connection of its second request, and responds to others with a token.
+func closeAtSecondRequest(t *testing.T) *httptest.Server {
 	var requests atomic.Int32
-	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if requests.Add(1) == 2 {
 			panic(http.ErrAbortHandler)
 		}
+		_, _ = w.Write([]byte(`{"token":"t"}`))
 	}))
-	defer s.Close()
+	t.Cleanup(s.Close)
+	return s
+}
+
+func TestSignInIsRepeatedIfItsConnectionCloses(t *testing.T) {
+	s := closeAtSecondRequest(t)
 	c := New(s.URL, s.Client())
 	for range 2 {
 		if err := c.Call(t.Context(), http.MethodPost, guestsPath, map[string]string{"name": "Ada"}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestTokenExchangeIsRepeatedIfItsConnectionCloses(t *testing.T) {
+	s := closeAtSecondRequest(t)
+	c := New(s.URL, s.Client())
+	c.bearer.set("token")
+	trust := newTrust(s.URL, c.bearer, s.Client().Transport)
+	for range 2 {
+		if _, err := trust.exchangeAt(t.Context(), s.URL, "r", "edge"); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -130,7 +130,7 @@ func (c *roomCaptions) prepare(ctx context.Context, posts []caption.Post) ([]cap
 	for _, p := range cleaned {
 		if !s.Captions.HasLanguage(p.Language) {
 			var err error
-			// Commands of one kind would count as repetitions under the request's idempotency key.
+			// Clear the request's idempotency key, or the second language would count as a repetition of the first.
 			if s, err = c.host.Control.Do(control.WithKey(ctx, ""), s.ID, room.Actor{System: true}, room.AddCaptionLanguage{Language: p.Language}); err != nil {
 				return nil, err
 			}

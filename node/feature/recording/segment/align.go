@@ -122,7 +122,7 @@ func restarts(p, first, newest Packet) bool {
 	return p.Seq <= newest.Seq && p.Origin-newest.Origin > stepMin.Microseconds() && (p.conflicts(first) || !p.precedes(newest))
 }
 
-// conflicts reports whether two packets cannot be from one session, because their numbers and their timestamps are in different orders.
+// conflicts reports whether two packets have the same number but different timestamps, or numbers and nearby timestamps in different orders.
 func (p Packet) conflicts(other Packet) bool {
 	switch {
 	case p.Seq < other.Seq:
