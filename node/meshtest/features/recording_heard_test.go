@@ -79,11 +79,12 @@ func awaitUnmixedReport(m *meshtest.Mesh) {
 	m.Await("the node reports what it has played", func() bool { return m.LogContains(`"unmixed"`) })
 }
 
-// endWithGaps ends a room, and returns the gaps of its replay.
-func endWithGaps(t *testing.T, host *meshtest.User, id rotunda.RoomID) []store.Gap {
-	t.Helper()
+// endWithGaps ends a room, and returns the gaps of its replay. While a holder is listed as dead, a replay is incomplete or unavailable.
+func endWithGaps(m *meshtest.Mesh, host *meshtest.User, id rotunda.RoomID) []store.Gap {
+	m.T().Helper()
 	host.EndRoom(id)
-	return gapsOf(t, host, id)
+	m.AwaitMembership()
+	return gapsOf(m.T(), host, id)
 }
 
 func gapsOf(t *testing.T, host *meshtest.User, id rotunda.RoomID) []store.Gap {
@@ -135,7 +136,7 @@ func TestSpeechAtANodeThatMissedTheConsentIsAGap(t *testing.T) {
 		m.Await("it still does", func() bool { return heard.Packets(voice) > before+300 })
 		heal()
 		awaitUnmixedReport(m)
-		gaps := endWithGaps(t, ada, room)
+		gaps := endWithGaps(m, ada, room)
 		if !slices.ContainsFunc(gaps, func(g store.Gap) bool { return g.From.Before(spoken) && g.Until.After(spoken) }) {
 			t.Errorf("the gaps are %v, want one at %v", gaps, spoken)
 		}
@@ -179,7 +180,7 @@ func TestSpeechAtANodeThatMissedTheStartIsAGap(t *testing.T) {
 			play(250)
 			heal()
 			awaitUnmixedReport(m)
-			if g := endWithGaps(t, ada.At(us), room); len(g) != 1 || g[0].From.Sub(recorded).Abs() > time.Second || g[0].Until.Before(spoken) {
+			if g := endWithGaps(m, ada.At(us), room); len(g) != 1 || g[0].From.Sub(recorded).Abs() > time.Second || g[0].Until.Before(spoken) {
 				t.Errorf("the gaps are %v, want one from %v that covers %v", g, recorded, spoken)
 			}
 		})
@@ -207,7 +208,7 @@ func TestEdgeThatReachesNoRecorderReportsItsSpeaker(t *testing.T) {
 		}
 		heal()
 		awaitUnmixedReport(m)
-		if gaps := endWithGaps(t, ada, room); len(gaps) > 0 {
+		if gaps := endWithGaps(m, ada, room); len(gaps) > 0 {
 			t.Errorf("the gaps are %v, want none", gaps)
 		}
 	})
@@ -234,7 +235,7 @@ func TestCutOffInterpreterIsAGapInTheChannel(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		heal()
 		awaitUnmixedReport(m)
-		if gaps := endWithGaps(t, ada, room); len(gaps) > 0 {
+		if gaps := endWithGaps(m, ada, room); len(gaps) > 0 {
 			t.Errorf("the floor's gaps are %v, want none", gaps)
 		}
 		meshtest.WantText(t, "the channel's index", ada.Expect(http.StatusOK, "GET", api.RoomPath(room, "/recording?lang=pt-BR"), ""), true, `"gaps"`)
@@ -259,7 +260,7 @@ func TestSpeechAtAnEdgeThatMissedTheResumptionIsAGap(t *testing.T) {
 		r.play(100) // the recorder receives the most recent frames when the link returns
 		heal()
 		awaitUnmixedReport(r.Mesh)
-		if g := endWithGaps(t, r.host, r.id); len(g) != 1 || g[0].From.After(resumed) || g[0].Until.Before(spoken) {
+		if g := endWithGaps(r.Mesh, r.host, r.id); len(g) != 1 || g[0].From.After(resumed) || g[0].Until.Before(spoken) {
 			t.Errorf("the gaps are %v, want one that covers %v to %v", g, resumed, spoken)
 		}
 	})
