@@ -82,7 +82,8 @@ type history struct {
 	requests   []request
 	faults     []*fault // in the order of their start, including the operator's commands
 	sessions   []*session
-	unfinished bool // the operator's command has failed, and has not been repeated
+	unfinished bool   // the operator's command has failed, and has not been repeated
+	sideStart  period // in which the side room was started, if it was scheduled
 
 	hostAt      rotunda.NodeID               // the last running node that accepted or refused the host's microphone
 	hostRefused time.Time                    // when it refused; zero if it accepted

@@ -228,7 +228,7 @@ func (s *story) checkCauses(found []finding) {
 	recent := period{now.Add(recoverWithin - healthyWithin), now}
 	onlyEdges := !slices.ContainsFunc(s.faults, func(f *fault) bool { return f.cause&unreachable != 0 && f.name != killEdges })
 	for _, f := range found {
-		if s.unfinished && f.Kind == problem.Settings && strings.Contains(f.Text, "was interrupted") {
+		if s.unfinished && f.Kind == problem.Settings && strings.Contains(f.Text, "was interrupted") || s.homeMissedStart(f, recent) {
 			continue
 		}
 		if _, ok := s.disturbed(recent, f.blamed()); !ok || onlyEdges && !f.node.edge && f.Kind == problem.Isolated {
@@ -249,6 +249,13 @@ func (s *story) checkCauses(found []finding) {
 			s.t.Errorf("%s: after %v, no node names the fault %q of %v; health: %v", clock(now), now.Sub(f.from), f.name, f.ids(), found)
 		}
 	}
+}
+
+// homeMissedStart reports whether a finding can be about the side room's listeners, whose home has lacked the log since the room's start.
+// That node still has the host backstage, so it must not play them.
+func (s *story) homeMissedStart(f finding, recent period) bool {
+	outage, ok := s.disturbed(s.sideStart, logDown)
+	return ok && outage.overlaps(recent) && f.Kind == problem.Audio && strings.Contains(f.Text, "receive no audio")
 }
 
 // isVisible reports whether a node can notice a fault. Without NTP, a clock is wrong only in comparison with those of most other nodes.

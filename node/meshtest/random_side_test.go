@@ -168,8 +168,12 @@ func (s *sideRoom) backstage() (check func()) {
 	s.users.start(func(ctx context.Context, r *rand.Rand) {
 		wait.Sleep(ctx, between(r, 5*time.Second, faultsBeginWithin))
 		changeVoice(public)
+		from := time.Now()
 		for !s.try(ctx, r, s.owner, http.MethodPost, "/start") && wait.Sleep(ctx, time.Second) {
 		}
+		s.history.mu.Lock()
+		defer s.history.mu.Unlock()
+		s.sideStart = period{from, time.Now()}
 	})
 	return func() {
 		s.end()
