@@ -45,7 +45,7 @@ func main() {
 	flag.StringVar(&o.seed, "seed", "", "the `number` for ROTUNDA_SEED; a sweep uses the schedule by default")
 	flag.IntVar(&o.same, "same", 1, "run each test this many times, and fail unless all runs switch goroutines in the same way")
 	flag.IntVar(&o.rounds, "rounds", 0, "sweep through this many seeds and schedules")
-	flag.DurationVar(&o.sweep, "for", 0, "sweep through new seeds and schedules for this `duration`")
+	flag.DurationVar(&o.sweep, "for", 0, "sweep through new seeds and schedules for this `duration`, such as 30s or 10m (SWEEPTIME)")
 	flag.DurationVar(&o.timeout, "timeout", 20*time.Minute, "end a test that takes longer than this")
 	flag.IntVar(&o.parallel, "p", runtime.NumCPU(), "the number of tests that run at once")
 	flag.BoolVar(&o.verbose, "v", false, "print the output of tests that pass")
@@ -73,8 +73,10 @@ func run(ctx context.Context, o options, packages []string) error {
 			o.schedule = fmt.Sprint(rand.Uint32())
 		}
 	}
-	if !regexp.MustCompile(`^\d{1,18} \d{0,18}$`).MatchString(o.schedule + " " + o.seed) {
-		return fmt.Errorf("the schedule %q and the seed %q must be non-negative integers", o.schedule, o.seed)
+	for name, value := range map[string]string{"schedule": o.schedule, "seed": o.seed} {
+		if !regexp.MustCompile(`^\d{0,18}$`).MatchString(value) {
+			return fmt.Errorf("the %s %q must be a non-negative integer", name, value)
+		}
 	}
 	if len(packages) == 0 || o.parallel < 1 || o.same < 1 {
 		return errors.New("name at least one package, and use positive values for -p and -same")

@@ -47,6 +47,17 @@ func TestReplay(t *testing.T) {
 			t.Errorf("the failure's output is %q (%v)", out, err)
 		}
 	})
+	t.Run("a sweep starts no test after its time", func(t *testing.T) {
+		o := o
+		o.sweep, o.same = time.Second, 1
+		slow := filepath.Join(t.TempDir(), "slow.test")
+		if err := os.WriteFile(slow, []byte("#!/bin/sh\nsleep 1\nexit 1\n"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := runAll(t.Context(), o, []test{{"TestSlow", slow, dir}}); err == nil || strings.Count(err.Error(), "make replay") != 1 {
+			t.Errorf("got %v, want the failure of one run", err)
+		}
+	})
 	t.Run("only tests link", func(t *testing.T) {
 		program := filepath.Join(t.TempDir(), "main.go")
 		if err := os.WriteFile(program, []byte("package main\n\nimport _ \"testing\"\n\nfunc main() {}\n"), 0o600); err != nil {

@@ -73,10 +73,8 @@ func runAll(ctx context.Context, o options, tests []test) error {
 		failed  []string
 	)
 	slots := make(chan struct{}, o.parallel)
+	slots <- struct{}{}
 	for j := range jobs(o, tests) {
-		if slots <- struct{}{}; ctx.Err() != nil {
-			break
-		}
 		running.Go(func() {
 			defer func() { <-slots }()
 			began := time.Now()
@@ -89,17 +87,22 @@ func runAll(ctx context.Context, o options, tests []test) error {
 			if o.verbose || err != nil && !o.sweeping() {
 				os.Stdout.Write(out)
 			}
-			result := "ok  "
+			result, summary := "ok  ", digest(out)
 			if err == nil {
-				passed++
+				if passed++; o.same > 1 {
+					summary += fmt.Sprintf(" in all %d runs", o.same)
+				}
 			} else {
 				result, failed = "FAIL", append(failed, j.command())
 			}
-			fmt.Printf("%s %v: %.1f s, %s (%d passed, %d failed)\n", result, j, time.Since(began).Seconds(), digest(out), passed, len(failed))
+			fmt.Printf("%s %v: %.1f s, %s (%d passed, %d failed)\n", result, j, time.Since(began).Seconds(), summary, passed, len(failed))
 			if err != nil {
 				fmt.Printf("     %v%s\n     To repeat it: %s\n", err, j.save(o, out), j.command())
 			}
 		})
+		if slots <- struct{}{}; ctx.Err() != nil { // wait for a slot before jobs checks the deadline
+			break
+		}
 	}
 	running.Wait()
 	fmt.Printf("%d passed, %d failed\n", passed, len(failed))
@@ -135,8 +138,11 @@ func digest(out []byte) string {
 func (j job) repeat(ctx context.Context, o options) ([]byte, error) {
 	first, err := j.run(ctx, o)
 	for range o.same - 1 {
-		if out, _ := j.run(ctx, o); digest(out) != digest(first) {
+		switch out, again := j.run(ctx, o); {
+		case digest(out) != digest(first):
 			return out, fmt.Errorf("the first run had %s; compare two runs with ROTUNDA_TRACE=1", digest(first))
+		case again != nil:
+			return out, again
 		}
 	}
 	return first, err
