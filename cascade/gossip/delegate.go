@@ -305,6 +305,7 @@ func (d delegate) NodeMeta(int) []byte {
 func (d delegate) LocalState(bool) []byte {
 	d.g.mu.Lock()
 	defer d.g.mu.Unlock()
+	d.g.statesSent++
 	return d.g.hello
 }
 

@@ -89,6 +89,9 @@ func (g *Gossip) isDuplicate(v remoteView) bool {
 	if v.from != g.self.ID || v.record.member.ID != g.self.ID || v.record.member.State == rotunda.Left {
 		return false
 	}
+	if v.foreign {
+		return true
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	// This process has only one address, and has signed no record before it started or after its latest one.
@@ -109,6 +112,13 @@ type remoteView struct {
 	address string
 	from    rotunda.NodeID // the node that answered; empty if none did
 	record  record         // its record for this node's ID; zero if it has none
+	foreign bool           // this process sent its state to nobody meanwhile, so another one has answered
+}
+
+func (g *Gossip) countStatesSent() uint64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.statesSent
 }
 
 // fetchView runs memberlist's state exchange with an empty member list, which leaves the other node unchanged.
@@ -123,7 +133,9 @@ func (g *Gossip) fetchView(ctx context.Context, address string) remoteView {
 	if err != nil {
 		return o.view
 	}
+	sent := g.countStatesSent()
 	_, _ = ml.Join([]string{observerPlaceholder}) // after an error, the view is empty
+	o.view.foreign = g.countStatesSent() == sent
 	_ = ml.Shutdown()
 	return o.view
 }

@@ -127,6 +127,7 @@ type Gossip struct {
 	sorted     []*entry       // the entries by ID
 	unreported bool           // a member has changed, and the next tick signals it
 	partner    rotunda.NodeID // of the latest state exchange, until certificates have been requested from it
+	statesSent uint64         // counts the state exchanges of this process
 	requested  time.Time      // when certificates were last requested
 	received   int            // new records since the last tick
 	samples    int            // exchanges with random members that are due
