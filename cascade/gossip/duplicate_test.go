@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net/netip"
 	"testing"
+	"testing/synctest"
 
 	"rotunda"
 	"rotunda/cascade/gossip"
@@ -43,6 +45,25 @@ func TestFindDuplicate(t *testing.T) {
 	if err := find("a", seed.Address()); err != nil {
 		t.Errorf("after the original has stopped: %v", err)
 	}
+}
+
+// The copy advertises the original's address, and both sign their first record at the same time.
+func TestFindDuplicateThatStartedInTheSameMillisecond(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		world, n := newWorld(t), member(certtest.NewCA(), "eu", "a")
+		original, _ := startOn(t, world, "10.0.0.1", n)
+		n.Logger = slog.New(slog.DiscardHandler)
+		host := world.AddHost("copy", netip.MustParseAddr("10.0.0.2"))
+		g, err := gossip.New(gossip.Config{Listen: "10.0.0.2:7946", Advertise: original.Address(), Keys: [][]byte{key}, Label: "mesh", Network: host}, n)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer g.Close()
+		if found, ok := errors.AsType[*gossip.DuplicateError](g.FindDuplicate(t.Context(), func() {})); !ok || found.Address != original.Address() {
+			t.Errorf("found %v, want the node at %s", found, original.Address())
+		}
+	})
 }
 
 // Nodes that are held answer each other's searches, and join only after they are released.
