@@ -15,19 +15,22 @@ export function attachMediaSession(session: Session, { link, album = "" }: { lin
   const media = navigator.mediaSession as MediaControls | undefined;
   let current = ""; // identifies what is shown
   let own: MediaMetadata | null = null;
+  let hasArtwork = false;
   const update = (attached = true) => {
-    const { view, voice } = session.shown.value;
+    const { view, voice, sound } = session.shown.value;
     const playback = attached ? playbackOf(session.shown.value) : "off";
     const active = playback !== "off";
     const title = view?.title ?? "";
     const artist = view?.participants[view.host]?.name ?? "";
     const muted = !isOpen(voiceOf(session));
     const open = active && (!muted || voice.at === "up"); // a speaker can mute during an outage
-    const next = active ? JSON.stringify([playback, title, artist, open, muted]) : "";
+    // The browser downloads the picture at once, which would delay the first audio on a slow network.
+    hasArtwork ||= active && (sound.at === "up" || session.waits);
+    const next = active ? JSON.stringify([playback, title, artist, open, muted, hasArtwork]) : "";
     if (!media || next === current) return;
     current = next;
     if (!active && media.metadata !== own) return; // another player on the page has taken over the controls
-    media.metadata = own = active ? new MediaMetadata({ title, artist, album, artwork: artworkOf(link) }) : null;
+    media.metadata = own = active ? new MediaMetadata({ title, artist, album, artwork: hasArtwork ? artworkOf(link) : [] }) : null;
     media.playbackState = active ? playback : "none";
     try {
       media.setPositionState(active ? { duration: Infinity } : undefined); // hides the length of the KeepAlive file

@@ -1,0 +1,1 @@
+import"./chunk-KFI22FOS.js";

@@ -1,1 +1,0 @@
-import"./chunk-RFFSZG7S.js";

@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-PFRHUVMK.js";import"./chunk-UOEOA22J.js";import"./chunk-UTBQ3OEB.js";import"./chunk-IDTDNUTY.js";import"./chunk-34MBLXZX.js";import"./chunk-ZCE357SP.js";import"./chunk-UF5ZUZUC.js";import"./chunk-72P5BY4U.js";import"./chunk-H4HIF7UY.js";import"./chunk-RFFSZG7S.js";export{a as ProfileSheet};

@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d}from"./chunk-ZCE357SP.js";import"./chunk-UF5ZUZUC.js";import"./chunk-H4HIF7UY.js";import"./chunk-RFFSZG7S.js";export{b as RecoveryOffer,c as RecoverySheet,d as ReplacedLink,a as markUnsaved};
