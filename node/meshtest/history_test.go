@@ -82,8 +82,10 @@ type history struct {
 	requests   []request
 	faults     []*fault // in the order of their start, including the operator's commands
 	sessions   []*session
-	unfinished bool   // the operator's command has failed, and has not been repeated
-	sideStart  period // in which the side room was started, if it was scheduled
+	unfinished bool // the operator's command has failed, and has not been repeated
+
+	sideStart period         // in which the side room was started, if it was scheduled
+	sideHome  rotunda.NodeID // the side room's home at its start
 
 	hostAt      rotunda.NodeID               // the last running node that accepted or refused the host's microphone
 	hostRefused time.Time                    // when it refused; zero if it accepted

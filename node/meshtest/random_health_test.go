@@ -251,12 +251,18 @@ func (s *story) checkCauses(found []finding) {
 	}
 }
 
-// homeMissedStart reports whether a finding can be about the side room's listeners, whose home has lacked the log since the room's start.
+// homeMissedStart reports whether a finding can be about the side room's only listener, and that room's home has lacked the log since its start.
 // That node still has the host backstage, so it must not play them.
 func (s *story) homeMissedStart(f finding, recent period) bool {
-	outage, ok := s.disturbed(s.sideStart, logDown)
-	return ok && outage.overlaps(recent) && f.Kind == problem.Audio && strings.Contains(f.Text, "receive no audio")
+	if f.Kind != problem.Audio || !oneSilentListener.MatchString(f.Text) {
+		return false
+	}
+	return slices.ContainsFunc(s.faults, func(outage *fault) bool {
+		return outage.cause&logDown != 0 && slices.Contains(outage.ids(), s.sideHome) && outage.effect().overlaps(s.sideStart) && outage.effect().overlaps(recent)
+	})
 }
+
+var oneSilentListener = regexp.MustCompile(`^1 of \d+ listeners receive no audio`)
 
 // isVisible reports whether a node can notice a fault. Without NTP, a clock is wrong only in comparison with those of most other nodes.
 func (s *story) isVisible(f *fault) bool {

@@ -2,13 +2,11 @@ package meshtest
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
 
-	"rotunda/control/eventlog"
 	"rotunda/control/room"
 	"rotunda/internal/wait"
 	"rotunda/node/admin"
@@ -137,16 +135,8 @@ func (s *story) failedDuringRemoval(at *storyServer) bool {
 
 // erasedPeriods returns the periods in which the only node that recorded the room was one that later failed during its removal.
 func (s *story) erasedPeriods() (periods []period) {
-	entries, _, err := s.Log().Read(context.Background(), s.room, eventlog.Position{}, 10_000)
-	if err != nil {
-		s.t.Fatal(err)
-	}
 	state, alone := room.New(s.room), false
-	for _, entry := range entries {
-		var e room.Event
-		if err := json.Unmarshal(entry.Data, &e); err != nil {
-			s.t.Fatal(err)
-		}
+	for _, e := range s.events(s.room) {
 		if state.Apply(e); alone {
 			periods[len(periods)-1].to = e.At
 		}

@@ -18,7 +18,6 @@ import (
 	"rotunda"
 	"rotunda/client/api"
 	"rotunda/client/rtc"
-	"rotunda/control/eventlog"
 	"rotunda/control/room"
 	"rotunda/internal/wait"
 	"rotunda/node/audio/ceiling/ceilingtest"
@@ -171,9 +170,14 @@ func (s *sideRoom) backstage() (check func()) {
 		from := time.Now()
 		for !s.try(ctx, r, s.owner, http.MethodPost, "/start") && wait.Sleep(ctx, time.Second) {
 		}
-		s.history.mu.Lock()
-		defer s.history.mu.Unlock()
-		s.sideStart = period{from, time.Now()}
+		state := room.New(s.id)
+		for _, e := range s.events(s.id) {
+			if state.Apply(e); e.Type == room.EventStarted {
+				s.history.mu.Lock()
+				s.sideStart, s.sideHome = period{from, time.Now()}, state.Home
+				s.history.mu.Unlock()
+			}
+		}
 	})
 	return func() {
 		s.end()
@@ -231,13 +235,9 @@ func (s *sideRoom) receivesVoice(ctx context.Context, bot *User) bool {
 
 // hasListed reports whether the room's log has at any time said that a bot receives separate voices.
 func (s *sideRoom) hasListed(bot rotunda.UserID) bool {
-	entries, _, err := s.Log().Read(context.Background(), s.id, eventlog.Position{}, 10_000)
 	state := room.New(s.id)
-	return err == nil && slices.ContainsFunc(entries, func(entry eventlog.Entry) bool {
-		var e room.Event
-		if json.Unmarshal(entry.Data, &e) == nil {
-			state.Apply(e)
-		}
+	return slices.ContainsFunc(s.events(s.id), func(e room.Event) bool {
+		state.Apply(e)
 		return state.View().Bots[bot].SeparateVoices
 	})
 }

@@ -2,6 +2,7 @@ package meshtest
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -266,6 +267,17 @@ func (s *story) checkReleased() {
 			}
 		}
 	}
+}
+
+// events returns the events in a room's log.
+func (s *story) events(id rotunda.RoomID) []room.Event {
+	entries, _, err := s.Log().Read(context.Background(), id, eventlog.Position{}, 10_000)
+	s.check(err)
+	events := make([]room.Event, len(entries))
+	for i, entry := range entries {
+		s.check(json.Unmarshal(entry.Data, &events[i]))
+	}
+	return events
 }
 
 // printLog adds a room's log to the output of a failed test.
