@@ -98,6 +98,7 @@ func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
 func (h *home) close() {
 	h.mu.Lock()
 	h.closed = true
+	h.recordTarget.Store(nil)
 	h.setLanguages(nil)
 	h.updateMixing()
 	h.updateSubscriptions()

@@ -93,9 +93,7 @@ func (h *home) record(t *recordingTarget) {
 	h.updateSubscriptions()
 }
 
-// recordFrame passes a speaker's frame to the recorder, unchanged. It checks the start time against two clocks. The check
-// against the frame's origin timestamp makes the home and the standby record the same frames. The check against this node's
-// timeline prevents a wrong timestamp from starting the recording before it was announced.
+// recordFrame passes a speaker's frame to the recorder and to the reports' buffer.
 func (h *home) recordFrame(now time.Time, p *pulled, f *rotunda.Frame) {
 	if f.TooLate && h.writes() {
 		h.metrics.MixLate.Inc()
@@ -103,13 +101,18 @@ func (h *home) recordFrame(now time.Time, p *pulled, f *rotunda.Frame) {
 	if h.lastWords != nil && !f.TooLate && p.voice.audible() {
 		h.lastWords.push(now, p, f)
 	}
-	t := h.recordTarget.Load()
-	if t == nil {
-		return
+	if t := h.recordTarget.Load(); t != nil {
+		h.store(t, now, &p.Pull, f, p.voice.audible())
 	}
+}
+
+// store passes a frame to the recorder, unchanged. It checks the start time against two clocks. The check
+// against the frame's origin timestamp makes the home and the standby record the same frames. The check against this node's
+// timeline prevents a wrong timestamp from starting the recording before it was announced.
+func (h *home) store(t *recordingTarget, now time.Time, p *desired.Pull, f *rotunda.Frame, audible bool) {
 	roomNow := h.timeline.at(now)
 	started := Spoken(roomNow, f) >= t.from.UnixMicro() && roomNow.After(t.from.Add(-RecordAfter/2))
-	t.sink(now, &p.Pull, f, started && p.voice.audible())
+	t.sink(now, p, f, started && audible)
 }
 
 // Spoken returns when a frame that arrives at roomNow was spoken, like Frame.Origin. If no delay can explain that timestamp, the clock
