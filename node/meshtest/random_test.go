@@ -272,10 +272,12 @@ func (s *story) checkReleased() {
 // events returns the events in a room's log.
 func (s *story) events(id rotunda.RoomID) []room.Event {
 	entries, _, err := s.Log().Read(context.Background(), id, eventlog.Position{}, 10_000)
-	s.check(err)
 	events := make([]room.Event, len(entries))
 	for i, entry := range entries {
-		s.check(json.Unmarshal(entry.Data, &events[i]))
+		err = errors.Join(err, json.Unmarshal(entry.Data, &events[i]))
+	}
+	if err != nil {
+		s.t.Errorf("read the log of room %s: %v", id, err)
 	}
 	return events
 }
