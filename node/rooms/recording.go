@@ -37,7 +37,7 @@ type Recorder interface {
 }
 
 // A FrameSink receives every frame of every speaker. It may store a frame only if storable is set, which means that the
-// recording has started and the speaker is audible. The sink checks consent itself. It must not block or retain f.
+// recording has started and the speaker may be audible at the home. The sink checks consent itself. It must not block or retain f.
 type FrameSink func(now time.Time, from *desired.Pull, f *rotunda.Frame, storable bool)
 
 // SetRecorder makes this node record rooms. Call it before Run.

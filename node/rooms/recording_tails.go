@@ -11,15 +11,15 @@ import (
 // tailMax is how long after a mute a standby waits for the last frames that the home has played.
 const tailMax = time.Second
 
-// recordTails makes a standby record the home's own speakers for tailMax after they are muted or have left the stage, without playing them.
-// The standby may learn of a mute first, and would otherwise lack frames that listeners have heard. Speakers at other nodes are
-// excluded, because those nodes may forward frames that the home has already blocked. The caller holds r.mu.
+// recordTails makes a standby record the home's own speakers for tailMax after they are muted or have left the stage. The standby
+// may learn of a mute first, and would otherwise lack frames that listeners have heard. It relays these frames, but does not play them.
+// Speakers at other nodes are excluded, because those nodes may forward frames that the home has already blocked. The caller holds r.mu.
 func (r *server) recordTails(view desired.Room) {
 	h := r.home
-	if h == nil || h.recordTarget.Load() == nil || h.writes() {
+	if h == nil || !view.Live || h.recordTarget.Load() == nil || h.writes() {
 		return
 	}
-	for _, p := range h.mutedAtOther(view.Pulls()) {
+	for _, p := range h.newlyMutedAtHome(view.Pulls()) {
 		sub, err := h.mesh.Subscribe(p.Stream, p.Origin, func(f *rotunda.Frame) {
 			if t := h.recordTarget.Load(); t != nil {
 				h.store(t, time.Now(), &p, f, true)
@@ -43,8 +43,8 @@ func (r *server) recordTails(view desired.Room) {
 	}
 }
 
-// mutedAtOther returns the audible speakers at the watched node who are muted or absent in next.
-func (h *home) mutedAtOther(next []desired.Pull) []desired.Pull {
+// newlyMutedAtHome returns the speakers at the active home who are audible now, and muted or absent in next.
+func (h *home) newlyMutedAtHome(next []desired.Pull) []desired.Pull {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(h.sources), func(p desired.Pull) bool {

@@ -61,7 +61,7 @@ type server struct {
 	unmixed        bool                         // listeners receive the speakers' own streams
 	askedToMove    []rotunda.UserID             // users on stage who were asked to move during this isolation
 	hadMic         map[rotunda.UserID]time.Time // when each recent speaker lost their microphone session; zero while they have one
-	tails          []rotunda.UserID             // see recordTails; a user is listed once for each subscription
+	tails          []rotunda.UserID             // the muted speakers that recordTails still records, once per subscription
 	silenced       []rotunda.UserID             // the users in hadMic whose frames this node drops
 	hadBackstage   bool                         // stage may hold subscriptions to backstage streams
 	wait           silence                      // how long the listeners have waited for the program
