@@ -36,11 +36,12 @@ func TestStandbyRecordsWhatTheHomePlaysBeforeAMute(t *testing.T) {
 			bob.Expect(http.StatusOK, http.MethodPut, api.RoomPath(room, "/recording/agreement"), "")
 			bob.Speak(room, 440)
 			voice, heard := ada.AwaitSpeaker(room, bob).SSRC, standby.Guest("cyd").Meter(room)
-			time.Sleep(5 * time.Second)
+			m.Await("the home and the standby record the speaker", func() bool {
+				return len(recordedPackets(t, room, home)) > 0 && len(recordedPackets(t, room, standby)) > 0
+			})
 
 			at.DelayLogChanges(500 * time.Millisecond)
 			ada.At(standby).Expect(http.StatusOK, c.method, api.RoomPath(room, "/participants/"+bob.ID()+c.path), c.body)
-			time.Sleep(500 * time.Millisecond)
 			meshtest.WantMuted(t, heard, voice)
 			if ada.Standby(room) != standby {
 				t.Fatal("the standby has changed")
