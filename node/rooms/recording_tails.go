@@ -8,7 +8,7 @@ import (
 	"rotunda/node/rooms/desired"
 )
 
-// tailMax is how long after a mute a standby waits for the last frames that the home has played.
+// tailMax is how long a standby continues to record a speaker after a mute.
 const tailMax = time.Second
 
 // recordTails makes a standby record the home's own speakers for tailMax after they are muted or have left the stage. The standby
