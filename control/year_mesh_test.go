@@ -143,7 +143,7 @@ func newYearMesh(b *testing.B, binary string, port int, data yearData) *yearMesh
 		m.run("certs", "node", fmt.Sprint("n", n), "--region", "r", "--host", "127.0.0.1")
 		config := fmt.Sprintf(`{id: n%[1]d, region: r, host: 127.0.0.1, data: data%[1]d, http: {listen: %[2]q}, media: {listen: %[3]q},
  cascade: {listen: %[4]q}, gossip: {listen: %[5]q, key_file: gossip.key, label: year, seeds: [%[6]q]}, admin: {listen: %[7]q},
- tls: {ca: certs/ca.crt, cert: certs/n%[1]d.crt, key: certs/n%[1]d.key}, tokens: {signing_key: token.key, guests: true},
+ tls: {ca: certs/ca.crt, cert: certs/n%[1]d.crt, key: certs/n%[1]d.key}, tokens: {signing_key: token.key, guests: true, create_rooms: everyone},
  recording: {allowed: true}, log: {listen_client: %[8]q, control: [{id: n1, client: %[9]q}]}}`,
 			n, m.address(n, 0), m.address(n, 1), m.address(n, 2), m.address(n, 3), m.address(1, 3), m.address(n, 4), m.address(n, 5), m.address(1, 5))
 		check(b, os.WriteFile(filepath.Join(m.dir, fmt.Sprintf("n%d.yaml", n)), []byte(config), 0o600))

@@ -55,7 +55,7 @@ type Config struct {
 	// RenewAtCore is set only on an edge. It has a core node renew a token; see Router.RenewForEdge.
 	RenewAtCore func(u rotunda.UserID, raw string) (string, error)
 	Guests      bool    // whether anybody who gives a name gets a token
-	Creator     Creator // who may open rooms; "": everybody
+	Creator     Creator // who may create rooms; "": CreatorBackend
 	// Visibility is that of new rooms that ask for none; empty: public.
 	Visibility room.Visibility
 	// PrivateAtCore keeps private rooms off edges.
@@ -97,16 +97,6 @@ type Config struct {
 	Logger  *slog.Logger     // nil: discards
 }
 
-// Creator is who may open rooms. A token's role bounds it in every case.
-type Creator string
-
-// Who may open rooms.
-const (
-	CreatorEveryone Creator = "everyone" // whoever has a token
-	CreatorAccounts Creator = "accounts" // whose token has the scope room:create, which people get who sign in
-	CreatorScope    Creator = "scope"    // whose token has the scope room:create; only the holder of a signing key gives it
-)
-
 // New checks the configuration, reporting every problem at once, and makes an API.
 func New(cfg Config) (*API, error) {
 	var errs []error
@@ -121,8 +111,8 @@ func New(cfg Config) (*API, error) {
 	}
 	switch cfg.Creator {
 	case "":
-		cfg.Creator = CreatorEveryone
-	case CreatorEveryone, CreatorAccounts, CreatorScope:
+		cfg.Creator = CreatorBackend
+	case CreatorEveryone, CreatorBackend, CreatorAccounts, CreatorScope:
 	default:
 		errs = append(errs, fmt.Errorf("config: Creator %q", cfg.Creator))
 	}

@@ -3,10 +3,11 @@
 #   docker compose build && ./keys.sh && docker compose up
 #
 # The web page is at http://127.0.0.1:8080 (eu-west: 8180, ap-south: 8280), Prometheus at :9091, Grafana at :3000.
+# `docker compose exec us-east rotunda console` prints a link for hosting.
 #
 # To reach the nodes from other machines, set ADVERTISE_IP to this machine's IPv4 address, in the environment or in a
-# file .env in this directory. Behind NAT, set it to the public address, and BIND_IP to a local one or 0.0.0.0. Anyone
-# who can reach that address can host rooms, over plain HTTP, where browsers do not allow microphone access.
+# file .env in this directory. Behind NAT, set it to the public address, and BIND_IP to a local one or 0.0.0.0. The
+# nodes serve plain HTTP, so browsers on other machines can listen but do not allow microphone access.
 # Prometheus and Grafana stay on 127.0.0.1. Firefox needs ADVERTISE_IP unless Docker runs directly on this machine, as on Linux.
 name: rotunda
 

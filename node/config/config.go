@@ -213,11 +213,11 @@ type Tokens struct {
 	Verify []string `yaml:"verify" help:"Ed25519 public key files whose tokens are accepted" example:"[/etc/rotunda/backend.pub]" reload:"true" file:"public"`
 	// Guests (tokens.guests) allows anyone to get a guest token by entering a name. Default: false.
 	Guests bool `yaml:"guests" help:"allow anyone to join as a guest" example:"true"`
-	// CreateRooms (tokens.create_rooms) controls who may create rooms. With `everyone`, any token is enough. With
-	// `scope`, the token needs the scope room:create, which your backend or `rotunda token --create-rooms` can grant.
-	// With `accounts`, users who signed in through OIDC may create rooms too. Use the same value on all nodes. Default:
-	// "everyone".
-	CreateRooms string `yaml:"create_rooms" help:"who may create rooms: everyone, accounts or scope (room:create)" example:"scope"`
+	// CreateRooms (tokens.create_rooms) controls who may create rooms. With `backend`, any token that your backend or `rotunda token` has signed
+	// is enough, but guests and OIDC accounts may not. With `scope`, the token needs the scope room:create, which `rotunda token --create-rooms`
+	// grants. `accounts` is like `scope`, and gives that scope to OIDC accounts. With `everyone`, guests may create rooms too. Use the same
+	// value on all nodes. Default: "backend"; `rotunda node --domain` sets `scope`.
+	CreateRooms string `yaml:"create_rooms" help:"who may create rooms: backend, scope (room:create), accounts or everyone" example:"scope"`
 }
 
 // TURN configures external TURN servers, such as coturn with use-auth-secret. The node sends them in Link headers

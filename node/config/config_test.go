@@ -59,7 +59,7 @@ func TestDefaults(t *testing.T) {
 		Gossip:  Gossip{Listen: ":7946", Advertise: "192.0.2.7:7946", KeyFile: in("gossip.key"), Label: "example"},
 		Admin:   Admin{Listen: "127.0.0.1:9090"},
 		TLS:     TLS{CA: in("ca.crt"), Cert: in("node.crt"), Key: in("node.key")},
-		Tokens:  Tokens{SigningKey: in("token.key"), CreateRooms: "everyone"},
+		Tokens:  Tokens{SigningKey: in("token.key"), CreateRooms: "backend"},
 		Limits: Limits{
 			Listeners: 20000, Speakers: 4000, Players: 20000, TranscodedSockets: 50, Streams: 16384, AddressStreams: 8192, UserStreams: 256, Sessions: "500/s burst 5000", Reads: "2000/s burst 40000",
 			Commands: "1000/s burst 20000", UserCommands: "20/s burst 100", Guests: "100/s burst 10000", Rooms: "1/s burst 50",

@@ -24,7 +24,7 @@ func (c Config) WithDefaults() Config {
 	set(&c.Gossip.Listen, ":7946")
 	set(&c.Admin.Listen, "127.0.0.1:9090")
 	set(&c.Cascade.Hitless, "program")
-	set(&c.Tokens.CreateRooms, "everyone")
+	set(&c.Tokens.CreateRooms, "backend")
 	c.Rooms.Visibility = strings.ToLower(c.Rooms.Visibility)
 	set(&c.LogLevel, "info")
 	set(&c.LogFormat, "auto")

@@ -124,7 +124,7 @@ func (c *Config) checkSecrets(k *checker) {
 	case len(c.Tokens.Verify) == 0:
 		k.fail("tokens.verify", "required unless tokens.signing_key is set, to verify tokens (create one with: rotunda keygen token)")
 	}
-	k.oneOf("tokens.create_rooms", c.Tokens.CreateRooms, "everyone", "accounts", "scope")
+	k.oneOf("tokens.create_rooms", c.Tokens.CreateRooms, "backend", "scope", "accounts", "everyone")
 	if c.Tokens.CreateRooms == "accounts" && c.OIDC.Issuer == "" {
 		k.fail("tokens.create_rooms", "accounts requires oidc.issuer (use scope to allow only tokens with room:create)")
 	}

@@ -305,7 +305,7 @@ func (m *Mesh) config(n *Node) config.Config {
 		ID: n.ID, Region: n.Region, Host: string(n.ID), Data: name,
 		Gossip: config.Gossip{KeyFile: m.path("gossip.key"), Label: "test"},
 		TLS:    config.TLS{CA: m.path("ca.crt"), Cert: name + ".crt", Key: name + ".key", Region: name + ".region"},
-		Tokens: config.Tokens{SigningKey: m.path("token.key"), Guests: true},
+		Tokens: config.Tokens{SigningKey: m.path("token.key"), Guests: true, CreateRooms: "everyone"},
 		Log:    config.Log{Endpoints: []string{"log.invalid:2379"}}, // marks the log as external; Env.OpenLog replaces it
 	}
 	for _, seed := range m.nodes {

@@ -163,7 +163,7 @@ cascade: {listen: "127.0.0.1:%d"}
 gossip: {listen: "127.0.0.1:%d", key_file: gossip.key, label: watched}
 admin: {listen: "127.0.0.1:%d"}
 tls: {ca: ca.crt, cert: fra-1.crt, key: fra-1.key}
-tokens: {signing_key: token.key, guests: true}
+tokens: {signing_key: token.key, guests: true, create_rooms: everyone}
 `, freePort(t), freePort(t), freePort(t), admin)
 	file := filepath.Join(dir, "node.yaml")
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {

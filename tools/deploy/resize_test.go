@@ -112,10 +112,10 @@ func (g *resizeMesh) request(id, method, path, token, body string) (status int, 
 // checkReplication creates a room on each of the given nodes, and waits until all of them have every room.
 func (g *resizeMesh) checkReplication(step string, ids ...string) {
 	g.t.Helper()
+	host := strings.TrimSpace(g.first.mustRun("/", "rotunda token --sub ada --name Ada --key /etc/rotunda/token.key"))
 	for _, id := range ids {
 		g.eventually(step+": a room is opened at "+id, func() (any, bool) {
-			_, guest := g.request(id, "POST", "/guests", "", `{"name":"Ada"}`)
-			status, room := g.request(id, "POST", "/rooms", fmt.Sprint(guest["token"]), `{"title":"While they are `+step+`"}`)
+			status, room := g.request(id, "POST", "/rooms", host, `{"title":"While they are `+step+`"}`)
 			if status == http.StatusCreated {
 				g.rooms = append(g.rooms, fmt.Sprint(room["id"]))
 			}

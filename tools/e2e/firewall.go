@@ -165,7 +165,7 @@ data: data
 admin: {listen: '%s:9090'}
 gossip: {key_file: gossip.key, label: firewalled}
 tls: {ca: ca.crt, cert: one.crt, key: one.key}
-tokens: {signing_key: token.key, guests: true}
+tokens: {signing_key: token.key, guests: true, create_rooms: everyone}
 %s
 `, PublicAddress, ManagementAddress, settings))
 	f.Run(BuiltBinary(f.T), "node", "--config", config, "--check")

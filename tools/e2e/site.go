@@ -90,7 +90,7 @@ cascade: {listen: "ADDRESS:7443"}
 gossip: {listen: "ADDRESS:7946", key_file: gossip.key, label: test, seeds: ["SEED"]}
 admin: {listen: "ADDRESS:9090"}
 tls: {ca: ca.crt, cert: ID.crt, key: ID.key, region: ID.region}
-tokens: {signing_key: token.key, guests: true}
+tokens: {signing_key: token.key, guests: true, create_rooms: everyone}
 log: LOG
 `)
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {

@@ -29,7 +29,7 @@ func TestWhoMayOpenRooms(t *testing.T) {
 	}
 	const created, refused = "", "may-not-create"
 	nodes := map[api.Creator]*node{}
-	for _, setting := range []api.Creator{"", api.CreatorEveryone, api.CreatorAccounts, api.CreatorScope} {
+	for _, setting := range []api.Creator{"", api.CreatorEveryone, api.CreatorBackend, api.CreatorAccounts, api.CreatorScope} {
 		signIn := withSignIn(t, issuer)
 		nodes[setting] = newNode(t, "us-east-1", new(eventlog.Memory), func(cfg *api.Config) {
 			signIn(cfg)
@@ -37,21 +37,21 @@ func TestWhoMayOpenRooms(t *testing.T) {
 		})
 	}
 	for _, c := range []struct {
-		who                       string
-		token                     func(*node) string
-		everyone, accounts, scope string
+		who                                string
+		token                              func(*node) string
+		everyone, backend, accounts, scope string
 	}{
-		{"guest", guest, created, refused, refused},
-		{"signed in", account, created, created, refused},
-		{"token without a scope", minted(nil), created, refused, refused},
-		{"token with the scope", minted(func(c *token.Claims) { c.Create = true }), created, created, created},
-		{"operator", minted(func(c *token.Claims) { c.Operator = true }), created, refused, refused},
-		{"operator with the scope", minted(func(c *token.Claims) { c.Operator, c.Create = true, true }), created, created, created},
-		{"scope and a low role", minted(func(c *token.Claims) { c.Create, c.Role = true, rotunda.Cohost }), "forbidden", "forbidden", "forbidden"},
-		{"scope and another room", minted(func(c *token.Claims) { c.Create, c.Room = true, "k3v9" }), "wrong-room", "wrong-room", "wrong-room"},
+		{"guest", guest, created, refused, refused, refused},
+		{"signed in", account, created, refused, created, refused},
+		{"token without a scope", minted(nil), created, created, refused, refused},
+		{"token with the scope", minted(func(c *token.Claims) { c.Create = true }), created, created, created, created},
+		{"operator", minted(func(c *token.Claims) { c.Operator = true }), created, created, refused, refused},
+		{"operator with the scope", minted(func(c *token.Claims) { c.Operator, c.Create = true, true }), created, created, created, created},
+		{"scope and a low role", minted(func(c *token.Claims) { c.Create, c.Role = true, rotunda.Cohost }), "forbidden", "forbidden", "forbidden", "forbidden"},
+		{"scope and another room", minted(func(c *token.Claims) { c.Create, c.Room = true, "k3v9" }), "wrong-room", "wrong-room", "wrong-room", "wrong-room"},
 	} {
-		for setting, want := range map[api.Creator]string{"": c.everyone, api.CreatorEveryone: c.everyone, api.CreatorAccounts: c.accounts,
-			api.CreatorScope: c.scope} {
+		for setting, want := range map[api.Creator]string{"": c.backend, api.CreatorEveryone: c.everyone, api.CreatorBackend: c.backend,
+			api.CreatorAccounts: c.accounts, api.CreatorScope: c.scope} {
 			n := nodes[setting]
 			before := len(n.control.Rooms())
 			a := n.ask("POST", "/v1/rooms", c.token(n), `{"title":"Tides"}`)

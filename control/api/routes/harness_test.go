@@ -92,7 +92,7 @@ func newNodeOf(t testing.TB, of control.Config, log eventlog.Log, edit func(*api
 	id := of.Node
 	c, store := apitest.Start(t, of, log)
 	cfg := api.Config{Control: c, People: store, Access: apitest.Access(t, c, store), Mesh: members{}, Keyring: apitest.Keyring(t), Signer: signer(t),
-		Guests: true, Self: rotunda.Member{ID: id, Region: "us-east", State: rotunda.Alive}}
+		Guests: true, Creator: api.CreatorEveryone, Self: rotunda.Member{ID: id, Region: "us-east", State: rotunda.Alive}}
 	if edit != nil {
 		edit(&cfg)
 	}

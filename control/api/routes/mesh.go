@@ -19,7 +19,7 @@ type (
 	doorBody struct {
 		Guests     bool            `json:"guests" doc:"Whether users can join as guests by giving a name."`
 		SignIn     bool            `json:"signIn" doc:"Whether users can sign in at /v1/sign-in."`
-		Create     api.Creator     `json:"create" enum:"everyone,accounts,scope" doc:"Who can create rooms: anyone with a token (everyone), signed-in users (accounts), or only tokens issued with the room:create scope (scope)."`
+		Create     api.Creator     `json:"create" enum:"everyone,backend,accounts,scope" doc:"Who can create rooms: anyone with a token (everyone), tokens that the operator or a backend has signed (backend), signed-in users (accounts), or only tokens issued with the room:create scope (scope)."`
 		Visibility room.Visibility `json:"visibility" enum:"public,unlisted,private" example:"public" doc:"The default visibility of new rooms."`
 		Record     bool            `json:"record" doc:"Whether hosts may record their rooms."`
 

@@ -107,7 +107,7 @@ func (a *routes) registerRooms() {
 	api.Register(a, api.Operation{
 		ID: "createRoom", Method: http.MethodPost, Path: "/v1/rooms", Tag: tag, Summary: "Create a room",
 		About: "The room goes live immediately unless startsAt is set. The caller becomes its host, on stage and muted, unless " +
-			"host names another user. If the operator restricts room creation, the token needs the scope room:create or room:assign-host.",
+			"host names another user. The setting tokens.create_rooms decides which tokens may create rooms. By default, those of guests may not.",
 		Status: http.StatusCreated, NeedsToken: true, Rate: a.limits.Rooms,
 		Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
 		Edge:   api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
@@ -166,7 +166,7 @@ func (a *routes) createRoom(ctx context.Context, in *api.BodyOf[createBody]) (*c
 	if err != nil {
 		return nil, err
 	}
-	if a.cfg.Creator != api.CreatorEveryone && !c.Create && !c.AssignHost {
+	if !a.cfg.Creator.Allows(c) {
 		return nil, errCreator
 	}
 	actor.Avatar = a.AvatarOf(ctx, c.User)

@@ -31,7 +31,8 @@ func NewNode(t testing.TB, id rotunda.NodeID, log eventlog.Log, edit func(*api.C
 	c, users := apitest.Start(t, control.Config{Log: people.Rooms(log), Node: id}, log)
 	cfg := api.Config{
 		Control: c, People: users, Access: apitest.Access(t, c, users), Mesh: noMembers{}, Keyring: apitest.Keyring(t), Signer: apitest.Signer(t), Guests: true,
-		Self: rotunda.Member{ID: id, Region: "us-east", State: rotunda.Alive},
+		Creator: api.CreatorEveryone,
+		Self:    rotunda.Member{ID: id, Region: "us-east", State: rotunda.Alive},
 	}
 	edit(&cfg)
 	cfg.Extensions = append([]api.Extension{routes.Extension()}, cfg.Extensions...)

@@ -54,7 +54,7 @@ gossip: {key_file: gossip.key, label: pool, seeds: ["%[1]s:7946"]}
 log: {control: [{id: fra-1, client: "%[1]s:2379"}]}
 admin: {metrics_listen: ":9091"}
 tls: {ca: ca.crt, cert: fra-1.crt, key: fra-1.key, region: fra-1.region}
-tokens: {signing_key: token.key, guests: true}
+tokens: {signing_key: token.key, guests: true, create_rooms: everyone}
 autoscale: {issuers: [eu.issuer]}
 `, poolGateway))
 	p.permanent = e2e.Terminal(t, "node", "--config", filepath.Join(p.dir, "node.yaml"))

@@ -103,7 +103,7 @@ cascade: {listen: '%[4]s:7443'}
 gossip: {listen: '%[4]s:7946', key_file: gossip.key, label: drill, seeds: [%[5]s]}
 log: {control: [%[6]s]%[7]s}
 tls: {ca: ca.crt, cert: %[1]s.crt, key: %[1]s.key}
-tokens: {signing_key: token.key, guests: true}
+tokens: {signing_key: token.key, guests: true, create_rooms: everyone}
 `, n.id, n.region, n.public, n.private, strings.Join(seeds, ", "), strings.Join(control, ", "), listen))
 	n.process = m.background(n.Command(e2e.BuiltBinary(m.t), "node", "--config", config), n.Output)
 }

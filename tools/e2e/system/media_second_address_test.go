@@ -37,7 +37,7 @@ func secondAddresses(t *testing.T, family, pattern, suffix string) {
 		n.Run(e2e.BuiltBinary(t), "certs", "node", id, "--dir", ".", "--region", id, "--host", second(i))
 		n.Start(e2e.BuiltBinary(t), "node", "--config", n.Write(id+".yaml", fmt.Sprintf(`{id: %[1]s, region: %[1]s, data: %[1]s, host: '%[2]s',
   gossip: {key_file: gossip.key, label: second, seeds: ['%[3]s']}, log: {control: [{id: n0, client: '%[4]s'}]},
-  tls: {ca: ca.crt, cert: %[1]s.crt, key: %[1]s.key}, tokens: {signing_key: token.key, guests: true}}`,
+  tls: {ca: ca.crt, cert: %[1]s.crt, key: %[1]s.key}, tokens: {signing_key: token.key, guests: true, create_rooms: everyone}}`,
 			id, second(i), net.JoinHostPort(second(0), "7946"), net.JoinHostPort(second(0), "2379"))))
 	}
 	for _, n := range nodes {

@@ -211,7 +211,7 @@ func (m *LocalMesh) Config(i int) config.Config {
 		Log:       config.Log{Control: m.control()},
 		Admin:     config.Admin{Listen: address(loopback, p.Admin)},
 		TLS:       config.TLS{CA: "../" + pki.AuthorityCert, Cert: string(id) + ".crt", Key: string(id) + ".key", Region: string(id) + pki.RegionSuffix},
-		Tokens:    config.Tokens{SigningKey: "../token.key", Guests: true},
+		Tokens:    config.Tokens{SigningKey: "../token.key", Guests: true, CreateRooms: "everyone"},
 		Recording: config.Recording{Allowed: true},
 	}
 	if m.isEdge(i) {
