@@ -30,6 +30,7 @@ func testedReleases() []string {
 // releaseBinary returns the path of the binary of an earlier release.
 func releaseBinary(t *testing.T, release string) string {
 	t.Helper()
+	t.Setenv("ROTUNDA_TOKENS_CREATE_ROOMS", "everyone") // the tests host as guests, and an earlier release's `up` relies on its default for that
 	binary := filepath.Join(e2e.Root(t), "bin", "rotunda-"+release)
 	if _, err := os.Stat(binary); err != nil {
 		t.Fatalf("release %s is missing: run `make bin/rotunda-%s` first (%v)", release, release, err)
