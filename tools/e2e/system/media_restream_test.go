@@ -62,12 +62,12 @@ func TestRestreamsSurviveTheDeathOfANode(t *testing.T) {
 	received, port := acceptIcecast(icecast, filepath.Join(dir, "room.mp3")), e2e.FreePorts(t, 1)
 	run := func(script string) *e2e.Command {
 		return shell(t, dir, script, nil, "LINK="+mesh.URLs[2]+"/r/"+room, "HLS="+dir,
-			fmt.Sprintf("RTMP=rtmp://127.0.0.1:%d/live2/key", port), "ICECAST=icecast://source:secret@"+icecast.Addr().String()+"/room.mp3")
+			fmt.Sprintf("RTMP=rtmp://127.0.0.1:%d/live2", port), "KEY=key", "PASSWORD=secret", "ICECAST=icecast://source@"+icecast.Addr().String()+"/room.mp3")
 	}
 	speak := func(hertz int) {
 		e2e.Terminal(t, "speak", mesh.URLs[0]+"/r/"+room, "--token", ada.Token, "--tone", fmt.Sprint(hertz), "--duration", "2s", "--pin").Wait(e2e.Patience)
 	}
-	rtmp := run(`ffmpeg -v error -f lavfi -i color=navy:640x360 -frames:v 1 cover.png; ffmpeg -v error -listen 1 -i "$RTMP" -c copy room.flv`)
+	rtmp := run(`ffmpeg -v error -f lavfi -i color=navy:640x360 -frames:v 1 cover.png; ffmpeg -v warning -listen 1 -i "$RTMP/$KEY" -c copy room.flv`)
 	e2e.Until(t, "the RTMP server listens", func() bool {
 		sockets, _ := os.ReadFile("/proc/net/tcp") // a test connection would use up the server's only one
 		return strings.Contains(string(sockets), fmt.Sprintf(":%04X 00000000:0000 0A", port))
@@ -91,6 +91,9 @@ func TestRestreamsSurviveTheDeathOfANode(t *testing.T) {
 	ada.Call("POST", "/v1/rooms/"+room+"/end", "", http.StatusOK, nil)
 	for _, c := range append(recipes, rtmp) {
 		c.Wait(e2e.Patience)
+	}
+	if log := rtmp.Stderr.String(); strings.Contains(log, "Unexpected stream") {
+		t.Errorf("the RTMP server did not receive the stream key: %s", log)
 	}
 	if err := <-received; err != nil {
 		t.Fatal("Icecast:", err)
