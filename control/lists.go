@@ -73,6 +73,27 @@ func (c *Control) RoomsOf(ctx context.Context, user rotunda.UserID, limit int) (
 	return lobby.NewIndex("", distinct(rooms)), err == nil
 }
 
+// PublishedBy returns the rooms that have a public replay of a user, however many, newest first. It omits the archived rooms that are
+// restricted to regions. complete is false if the archive cannot be read.
+func (c *Control) PublishedBy(ctx context.Context, user rotunda.UserID) (rooms []*lobby.Entry, complete bool) {
+	listed := c.List(room.Ended)
+	published := func(e *lobby.Entry) bool { return e.Replay && cmp.Or(e.Publisher, e.Host) == user }
+	done, err := c.archiveEmpty(ctx)
+	for after := ""; !done && err == nil; {
+		var found archived
+		found, err = c.search(ctx, archiveSearch{[]string{lobby.PublishedPrefix(user)}, after, examinedMax, c.unlisted(&listed, published)})
+		if rooms, done = append(rooms, found.rooms...), found.horizon == nil; !done {
+			after = found.horizon.Suffix()
+		}
+	}
+	for _, e := range listed.Entries() {
+		if published(e) {
+			rooms = append(rooms, e)
+		}
+	}
+	return lobby.NewIndex(room.Ended, rooms).Entries(), err == nil
+}
+
 // KeptBytes returns the size of a user's kept replays, apart from one room's and those that this node's region cannot read.
 // withReleased adds the replays that were kept, were unpublished, and have not expired yet. The error wraps ErrUnavailable.
 func (c *Control) KeptBytes(ctx context.Context, user rotunda.UserID, except rotunda.RoomID, withReleased bool) (total int64, err error) {

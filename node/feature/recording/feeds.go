@@ -28,8 +28,9 @@ import (
 )
 
 const (
-	// episodesMax is the maximum number of episodes in a feed. The newest are listed.
-	episodesMax = 100
+	// A feed reads its newest recentEpisodes whenever it is built. The others are cached for backlistTTL, unless their room changes.
+	// backlistMax is the size of that cache, for all feeds together.
+	recentEpisodes, backlistTTL, backlistMax = 100, time.Hour, 20_000
 	// feedTTL is how long a feed is cached. feedsMax is the maximum number of cached feeds.
 	feedTTL  = time.Minute
 	feedsMax = 256
@@ -46,12 +47,20 @@ type feeds struct {
 	host     *feature.Host
 	outlines outlines
 	cache    *lru.Cache[rotunda.UserID, feed]
+	backlist *lru.Cache[rotunda.RoomID, cachedEpisode]
 	loads    singleflight.Group // keyed by user
 }
 
 func newFeeds(h *feature.Host, s *store.Store) *feeds {
 	cache, _ := lru.New[rotunda.UserID, feed](feedsMax) // fails only for a size below 1
-	return &feeds{host: h, outlines: outlines{h, s}, cache: cache}
+	backlist, _ := lru.New[rotunda.RoomID, cachedEpisode](backlistMax)
+	return &feeds{host: h, outlines: outlines{h, s}, cache: cache, backlist: backlist}
+}
+
+type cachedEpisode struct {
+	podcast.Episode
+	seq     uint64 // of the room
+	expires time.Time
 }
 
 type feed struct {
@@ -135,9 +144,9 @@ func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 // published returns the public rooms whose recordings a user has published, the newest first. complete is false if older
 // ones may be missing.
 func (f *feeds) published(ctx context.Context, user rotunda.UserID) (rooms []*lobby.Entry, complete bool) {
-	index, complete := f.host.Control.RoomsOf(ctx, user, episodesMax)
-	for _, e := range index.Entries() {
-		if e.State == room.Ended && e.Replay && cmp.Or(e.Publisher, e.Host) == user && e.Visibility == "" && !e.ID.Fenced() && !e.ID.Private() {
+	all, complete := f.host.Control.PublishedBy(ctx, user)
+	for _, e := range all {
+		if e.Visibility == "" && !e.ID.Fenced() && !e.ID.Private() {
 			rooms = append(rooms, e)
 		}
 	}
@@ -153,7 +162,13 @@ func (f *feeds) buildShow(ctx context.Context, user rotunda.UserID, rooms []*lob
 		episodes, errs := make([]podcast.Episode, len(batch)), make([]error, len(batch))
 		var reads sync.WaitGroup
 		for i, e := range batch {
-			reads.Go(func() { episodes[i], errs[i] = f.episode(ctx, e.ID, user) })
+			reads.Go(func() {
+				if len(show.Episodes) < recentEpisodes {
+					episodes[i], errs[i] = f.episode(ctx, e.ID, user)
+				} else {
+					episodes[i], errs[i] = f.olderEpisode(ctx, e, user)
+				}
+			})
 		}
 		reads.Wait()
 		for i, err := range errs {
@@ -167,12 +182,24 @@ func (f *feeds) buildShow(ctx context.Context, user rotunda.UserID, rooms []*lob
 			if len(show.Episodes) == 0 {
 				show.Name, show.Language = episodes[i].Author, batch[i].Language
 			}
-			if show.Episodes = append(show.Episodes, episodes[i]); len(show.Episodes) == episodesMax {
-				return show, true
-			}
+			show.Episodes = append(show.Episodes, episodes[i])
 		}
 	}
 	return show, true
+}
+
+// olderEpisode is like episode, but uses the cache. A feed that is too long to be read within feedTimeout therefore
+// continues where its last attempt ended.
+func (f *feeds) olderEpisode(ctx context.Context, r *lobby.Entry, user rotunda.UserID) (podcast.Episode, error) {
+	now := time.Now()
+	if known, ok := f.backlist.Get(r.ID); ok && known.seq == r.Seq && now.Before(known.expires) && !r.RecordingExpired(now, f.host.Retention()) {
+		return known.Episode, nil
+	}
+	e, err := f.episode(ctx, r.ID, user)
+	if err == nil && !r.DurationPending {
+		f.backlist.Add(r.ID, cachedEpisode{e, r.Seq, now.Add(backlistTTL)})
+	}
+	return e, err
 }
 
 // episode describes a recording that user has published. The error wraps ErrNone if there is no such recording.

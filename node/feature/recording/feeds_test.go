@@ -189,11 +189,29 @@ func (st *station) feed(host rotunda.UserID, rooms ...rotunda.RoomID) []feedItem
 	return feed.Items
 }
 
+func TestFeedListsEveryEpisode(t *testing.T) {
+	st := newStation(t)
+	var episodes []rotunda.RoomID
+	for range recentEpisodes + 30 {
+		episodes = append(episodes, st.publish("ada", time.Second))
+	}
+	for range 2 { // the second time, the oldest come from the cache
+		if n := len(st.feed("ada", episodes...)); n != len(episodes) {
+			t.Fatalf("the feed has %d episodes, want %d", n, len(episodes))
+		}
+	}
+	st.do(episodes[0], room.Actor{User: "ada"}, room.EditRecording{Title: new("The pilot")})
+	st.do(episodes[1], room.Actor{User: "ada"}, room.EditRecording{Access: new(room.AccessPrivate)})
+	if n := len(st.feed("ada", episodes[:2]...)); n != len(episodes)-1 || !strings.Contains(st.get("/feeds/ada.xml").Body.String(), "The pilot") {
+		t.Errorf("after two edits of old episodes, the feed has %d episodes, want %d with the new title", n, len(episodes)-1)
+	}
+}
+
 // With 100 episodes of an hour and an empty cache, a feed lists them all at once. Requests for all of them do not delay another host.
 func TestHundredEpisodesDelayNobody(t *testing.T) {
 	st := newStation(t)
 	var episodes []rotunda.RoomID
-	for range episodesMax {
+	for range recentEpisodes {
 		episodes = append(episodes, st.publish("ada", time.Hour))
 	}
 	st.record(time.Hour, episodes...)
@@ -206,8 +224,8 @@ func TestHundredEpisodesDelayNobody(t *testing.T) {
 	if took := time.Since(start); took > time.Second {
 		timing.Errorf(t, "the feed took %v, want at most 1 s", took)
 	}
-	if len(items) != episodesMax || items[0].Seconds != 3600 || len(st.cached()) != 0 {
-		t.Fatalf("the feed has %d episodes and built %v, want %d of an hour and no build", len(items), st.cached(), episodesMax)
+	if len(items) != recentEpisodes || items[0].Seconds != 3600 || len(st.cached()) != 0 {
+		t.Fatalf("the feed has %d episodes and built %v, want %d of an hour and no build", len(items), st.cached(), recentEpisodes)
 	}
 
 	// None of Ada's jobs ends before the test does, so a request that waited for one would never return.
@@ -222,7 +240,7 @@ func TestHundredEpisodesDelayNobody(t *testing.T) {
 	for _, item := range items {
 		go func() { statuses <- st.request(t.Context(), "GET", item.File.URL).Code }()
 	}
-	for range episodesMax - (hostJobsMax - 1) {
+	for range recentEpisodes - (hostJobsMax - 1) {
 		if status := <-statuses; status != http.StatusServiceUnavailable {
 			t.Errorf("a download beyond the host's share: status %d, want 503", status)
 		}
