@@ -20,7 +20,7 @@ type maintenance struct {
 	followers *followers
 
 	snapshotQueue chan *follower      // rooms that are due for a snapshot; never closed
-	seriesQueue   chan rotunda.RoomID // ended rooms that await their next occurrence; never closed
+	seriesQueue   chan rotunda.RoomID // rooms that await advanceSeries; never closed
 
 	// The following fields default to the constants of the same names. Tests change them before Run.
 	snapshotEvery         uint64

@@ -164,6 +164,11 @@ func (m *maintenance) finalize(ctx context.Context, id rotunda.RoomID) error {
 // Erase permanently removes names and text from a room. They disappear from every node's state immediately, and from
 // the log when the room is compacted. Erase returns the same errors as Do.
 func (c *Control) Erase(ctx context.Context, id rotunda.RoomID, a room.Actor) error {
+	if s, err := c.Get(ctx, id); err == nil && s.AwaitsNext() { // the next occurrence inherits what is about to be erased
+		if err := c.maintenance.advanceSeries(ctx, id); err != nil {
+			c.cfg.Logger.Warn("failed to continue the series of a room before its erasure", "room", id, "error", err)
+		}
+	}
 	if _, err := c.Do(ctx, id, a, room.Erase{}); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"rotunda"
@@ -20,11 +21,14 @@ const (
 
 // wantNext requests the next occurrence if s is a recurring room that has ended. It does not block.
 func (m *maintenance) wantNext(s *room.State) {
-	if !s.AwaitsNext() {
-		return
+	if s.AwaitsNext() {
+		m.enqueueSeries(s.ID)
 	}
+}
+
+func (m *maintenance) enqueueSeries(id rotunda.RoomID) {
 	select {
-	case m.seriesQueue <- s.ID:
+	case m.seriesQueue <- id:
 	default:
 	}
 }
@@ -70,12 +74,17 @@ func (m *maintenance) ownerGone(r room.Repeat) bool {
 }
 
 // advanceSeries creates the occurrence after an ended room, or stops its series. It cancels a scheduled occurrence
-// whose owner is gone. Any number of nodes may call it for the same room, concurrently or after a failure.
+// whose owner is gone. It also ends the room's former links in the other occurrences, so a failure to do so is retried when the
+// room ends. Any number of nodes may call it for the same room, concurrently or after a failure.
 func (m *maintenance) advanceSeries(ctx context.Context, id rotunda.RoomID) error {
 	node := room.Actor{System: true}
 	s, err := m.c.Sync(ctx, id)
-	if err != nil || !s.Series.Active() {
+	if err != nil {
 		return err
+	}
+	linksErr := m.c.EndLinks(ctx, s) // an unreadable earlier room must not stop the series
+	if !s.Series.Active() {
+		return linksErr
 	}
 	gone := m.ownerGone(s.Series.Repeat)
 	switch {
@@ -90,7 +99,7 @@ func (m *maintenance) advanceSeries(ctx context.Context, id rotunda.RoomID) erro
 			_, err = m.c.Do(ctx, id, node, room.CompleteOccurrence{Next: next})
 		}
 	}
-	return err
+	return errors.Join(err, linksErr)
 }
 
 // createNext creates the occurrence after s and returns its ID, or "" if the series is abandoned. The idempotency key

@@ -218,6 +218,7 @@ func (wr *writer) append(ctx context.Context, f *follower, next *room.State, at 
 	wr.c.directory.note(wr.c, next.Summary())
 	wr.c.maintenance.wantSnapshot(f)
 	wr.c.maintenance.wantNext(next)
+	wr.c.maintenance.wantLinksEnded(next, events)
 	return nil
 }
 

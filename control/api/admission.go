@@ -73,6 +73,9 @@ func (a *Router) admitLocally(ctx context.Context, op *Operation, id rotunda.Roo
 	if op.Purpose == ForWithdrawal && s.HasConsented(in.Visitor.User) { // a user can always withdraw consent
 		return in, nil
 	}
+	if op.AfterErasure && !s.Erased.At.IsZero() {
+		return in, nil
+	}
 	return in, a.cfg.Access.Admits(s, in.Holder)
 }
 
@@ -85,7 +88,9 @@ func VisitorWith(c token.Claims, id rotunda.RoomID, proof string) room.Visitor {
 	if c.Via != "" && c.Via != token.ViaUser {
 		proof = c.Via
 	}
-	return room.Visitor{User: c.User, SignedIn: !IsGuest(c.User), Ticket: c.Room == id && c.Via == "" || c.Operator, Proof: proof}
+	return room.Visitor{
+		User: c.User, SignedIn: !IsGuest(c.User), Ticket: c.Room == id && c.Via == "" || c.Operator, Proof: proof, GuestSince: c.GuestCreated(),
+	}
 }
 
 // withoutKey removes the invitation key from the query. The pipeline has already read it, and operations reject parameters

@@ -77,6 +77,9 @@ func (a *Router) execute(ctx context.Context, op *Operation, id rotunda.RoomID, 
 			a.cfg.Logger.Info("decided", "call", op.ID, "room", id, "by", ClaimsOf(ctx).User, "seq", next.Seq, "request", RequestID(ctx))
 		}
 	}
+	if set, ok := cmd.(room.SetAdmission); ok && set.Key != nil && err == nil {
+		err = a.cfg.Control.EndLinks(ctx, next) // the response confirms that the link no longer opens any replay
+	}
 	if actor.System {
 		err = a.Audited(ctx, CommandEntry(op.AuditAction(), id, cmd), err)
 	}
@@ -127,6 +130,9 @@ func (a *Router) confine(ctx context.Context, s *room.State, actor room.Actor, c
 		}
 	default:
 		return nil
+	}
+	if set, ok := cmd.(room.SetAdmission); ok && set.Key != nil && s.Series.Seed != "" { // the occurrences share their link
+		return errBeyondRoom
 	}
 	if !s.Series.Active() && len(s.Summary().Barred) == 0 {
 		return nil

@@ -30,6 +30,8 @@ type Operation struct {
 	IgnoresBadToken     bool    // with AcceptsToken: a refused token counts as none
 	Purpose             Purpose // the special-purpose token that the route also accepts; 0: none
 	IgnoresUnknownQuery bool
+	// AfterErasure lets every caller with credentials pass the admission of an erased private room. The handler must check access.
+	AfterErasure bool
 	// PerAddress makes a write that needs no token honour Idempotency-Key, for each address. Once also documents the header.
 	PerAddress, Once bool
 	SkipsProfile     bool        // the request does not use the caller's name, so it does not wait for their profile

@@ -32,6 +32,7 @@ func TestFilters(t *testing.T) {
 	add("erased", room.Ended, time.Hour, func(s *room.Summary) { s.Title, s.Host = "", "cyd" })
 	add("ended", room.Ended, day, plain)
 	add("link", room.Ended, 2*day, func(s *room.Summary) { s.Recorded = true })
+	add("withheld", room.Ended, 60*time.Hour, func(s *room.Summary) { s.Recorded, s.RecordingPrivate = true, true })
 	add("locked", room.Ended, 3*day, func(s *room.Summary) { s.Recorded, s.Replay, s.Locked = true, true, true })
 	add("unlisted", room.Ended, 4*day, func(s *room.Summary) { s.Recorded, s.Replay, s.Visibility = true, true, room.Unlisted })
 	add("pv-x", room.Ended, 5*day, func(s *room.Summary) { s.Recorded, s.Visibility, s.RecordingOwner = true, room.Private, "cyd" })
@@ -47,13 +48,13 @@ func TestFilters(t *testing.T) {
 		agenda bool
 		want   string
 	}{
-		"ended rooms":          {want: "erased ended link locked handed legacy"},
+		"ended rooms":          {want: "erased ended withheld locked handed legacy"},
 		"replays":              {filter: lobby.Filter{Replay: new(true)}, want: "locked handed legacy"},
 		"replays by search":    {filter: lobby.Filter{Replay: new(true)}, search: "LEGACY", want: "legacy"},
-		"without replays":      {filter: lobby.Filter{Replay: new(false)}, want: "erased ended link"},
+		"without replays":      {filter: lobby.Filter{Replay: new(false)}, want: "erased ended withheld"},
 		"a followed host":      {filter: lobby.Filter{Hosts: []rotunda.UserID{"ada"}}, agenda: true, want: "live soon later locked legacy"},
 		"several hosts":        {filter: lobby.Filter{Hosts: []rotunda.UserID{"bob", "cyd"}}, agenda: true, want: "bobs handed"},
-		"the host's own":       {user: "ada", filter: lobby.Filter{Mine: true}, agenda: true, want: "live soon later ended link locked unlisted pv-x handed oldlink legacy expired"},
+		"the host's own":       {user: "ada", filter: lobby.Filter{Mine: true}, agenda: true, want: "live soon later ended link withheld locked unlisted pv-x handed oldlink legacy expired"},
 		"a former host's own":  {user: "cyd", filter: lobby.Filter{Mine: true}, agenda: true, want: "handed"},
 		"mine without a token": {filter: lobby.Filter{Mine: true}, agenda: true},
 	} {

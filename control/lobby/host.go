@@ -27,6 +27,7 @@ func (s *Index) Host(q Query, user rotunda.UserID) (h Host, ok bool) {
 		if !hosts && !published || e.ID.Fenced() || e.ID.Private() || e.Visibility != "" || e.erased() {
 			continue
 		}
+		ok = ok || e.Recorded && !e.Locked && !e.endedBefore(q.listedSince) // a replay that is shared by link still leads to the page
 		// The lobby omits cancelled rooms, but calendars must learn of the cancellation.
 		if cancelled := e.State == room.Ended && e.StartedAt == nil && !e.Locked; !cancelled && !q.visible(e) {
 			continue

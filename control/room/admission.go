@@ -4,6 +4,7 @@ import (
 	"crypto/subtle"
 	"fmt"
 	"slices"
+	"time"
 
 	"rotunda"
 )
@@ -29,6 +30,18 @@ type Admission struct {
 	SignedIn bool             `json:"signedIn,omitempty"` // everyone who is not a guest may enter
 	Members  []rotunda.UserID `json:"members,omitempty"`  // sorted; never changed in place
 	Link     string           `json:"link,omitempty"`     // hash of the invitation link's key; empty: there is no link
+
+	WasPublic bool `json:"wasPublic,omitempty"` // the room or its series was listed before it became unlisted
+
+	// The following lists have the oldest entry first, and are never changed in place.
+	Retired  []RetiredLink    `json:"retired,omitempty"`
+	Excluded []rotunda.UserID `json:"excluded,omitempty"` // banned from a later occurrence, so Retired does not admit them
+	Revoked  []string         `json:"revoked,omitempty"`  // hashes of the links that end in all occurrences; see FollowLinks
+}
+
+func (a Admission) equal(o Admission) bool {
+	return a.Unlisted == o.Unlisted && a.SignedIn == o.SignedIn && a.Link == o.Link && slices.Equal(a.Members, o.Members) &&
+		slices.EqualFunc(a.Retired, o.Retired, RetiredLink.equal) && slices.Equal(a.Excluded, o.Excluded)
 }
 
 // SetAdmission changes who can find and enter a room. Nil fields stay as they are.
@@ -49,6 +62,8 @@ type Visitor struct {
 	SignedIn bool           // the user is not a guest
 	Ticket   bool           // the token names this room or is an operator token
 	Proof    string         // the KeyProof of the key of an invitation link or the speaker link
+	// GuestSince is when the user's guest identity was created, in whole seconds. It is zero if the user is not a guest.
+	GuestSince time.Time
 	// Uninvited is set if the user's pending invitation must not admit them, because its issuer is banned.
 	Uninvited bool
 	// Inspecting is set for an operator who listens in through the operator API. The room's lock does not apply to them.
@@ -73,6 +88,9 @@ func (s *State) Visibility() Visibility {
 func (s *State) Admits(v Visitor) bool {
 	a, u := s.Admission, v.User
 	if !s.ID.Private() || v.Ticket || v.SignedIn && a.SignedIn || s.accepts(InvitationLink, v.Proof) || s.accepts(SpeakerLinkKey, v.Proof) {
+		return true
+	}
+	if _, ok := s.retiredLink(v); ok {
 		return true
 	}
 	_, member := slices.BinarySearch(a.Members, u)
@@ -100,7 +118,10 @@ func sameHash(a, b string) bool {
 
 func (c SetAdmission) decide(d *draft) error {
 	next, err := c.applied(d.State, d.actor.User)
-	if was := d.Admission; err == nil && (was.Unlisted != next.Unlisted || was.SignedIn != next.SignedIn || was.Link != next.Link || !slices.Equal(was.Members, next.Members)) {
+	if err == nil && !next.equal(d.Admission) {
+		if d.Phase != Ended || d.actor.System || d.actor.User == d.Admission.Creator { // a former co-host must not close later rooms
+			d.noteRevoked(&next)
+		}
 		d.emit(Event{Type: EventAdmission, Admission: &next})
 	}
 	return err
@@ -127,18 +148,16 @@ func (c SetAdmission) applied(s *State, by rotunda.UserID) (Admission, error) {
 			return a, fmt.Errorf("members: %w: %v", ErrInvalid, err)
 		}
 	}
+	a.WasPublic = visibility == Unlisted && (a.WasPublic || s.Seq > 0 && !a.Unlisted)
 	a.Unlisted, a.Members = visibility == Unlisted, slices.Compact(slices.Sorted(slices.Values(a.Members)))
 	if a.Creator == "" && visibility != Public {
 		a.Creator = by
 	}
 	if c.Key != nil {
-		if a.Link = ""; *c.Key == "" {
-			return a, nil
-		}
-		if len(*c.Key) < LinkKeyMin || len(*c.Key) > LinkKeyMax {
+		if *c.Key != "" && (len(*c.Key) < LinkKeyMin || len(*c.Key) > LinkKeyMax) {
 			return a, fmt.Errorf("key: %w: must be %d to %d characters long", ErrInvalid, LinkKeyMin, LinkKeyMax)
 		}
-		a.Link = proof(*c.Key)
+		a.setLink(KeyProof(*c.Key))
 	}
 	return a, nil
 }
@@ -148,16 +167,19 @@ type ViewAdmission struct {
 	SignedIn bool             `json:"signedIn" doc:"Whether every signed-in user may enter." example:"false"`
 	Members  []rotunda.UserID `json:"members" nullable:"false" doc:"The users who may enter." example:"[\"ada\"]"`
 	Link     string           `json:"link" doc:"The SHA-256 of the invitation link's key, in base64url. Empty if there is no link." example:""`
+	Retired  bool             `json:"retired,omitempty" doc:"Whether a link that a ban has ended still admits the users from before that ban." example:"true"`
 }
 
 // viewAdmission adds the visibility to v. For the host and co-hosts of a private room, it also adds who may enter.
 func (s *State) viewAdmission(v *View, u rotunda.UserID) {
-	v.Visibility = s.Visibility()
+	v.Visibility, v.WasPublic = s.Visibility(), s.Admission.WasPublic
 	if a := s.Admission; s.ID.Private() && s.Moderates(u) {
-		v.Admission = &ViewAdmission{SignedIn: a.SignedIn, Members: append([]rotunda.UserID{}, a.Members...), Link: a.Link}
+		v.Admission = &ViewAdmission{SignedIn: a.SignedIn, Members: append([]rotunda.UserID{}, a.Members...), Link: a.Link, Retired: len(a.Retired) > 0}
 	}
 }
 
-// Listed reports whether the room appears in public lists. A room that was locked when it ended is not listed, because
-// its ID gives access to its recording.
-func (s *Summary) Listed() bool { return s.Visibility == "" && !(s.Locked && s.State == Ended) }
+// Listed reports whether the room appears in public lists. An ended room does not if it was locked, or if its ID gives access
+// to a recording that is not published.
+func (s *Summary) Listed() bool {
+	return s.Visibility == "" && !(s.Locked && s.State == Ended) && (!s.Recorded || s.Replay || s.RecordingPrivate)
+}

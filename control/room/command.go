@@ -94,6 +94,7 @@ type Edit struct {
 	Tags        *[]string
 	Language    *string
 	StartsAt    *time.Time // while scheduled only
+	SkipLater   bool       `json:",omitempty"` // StartsAt may pass later occurrences of the series, which then do not take place
 	Askers      *[]rotunda.UserID
 	Policy      PolicyEdit
 }

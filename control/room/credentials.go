@@ -33,7 +33,8 @@ const declinesMax = 32
 // issue records who issued the room's latest credential of a kind.
 type issue struct {
 	By      rotunda.UserID `json:"by"`
-	Revoked time.Time      `json:"revoked,omitzero"` // when the credential ended with By's role; zero: it has not
+	Revoked time.Time      `json:"revoked,omitzero"` // when the credential ended with By's role or by a ban; zero: it has not
+	Ban     bool           `json:"ban,omitempty"`    // see retireLinks
 }
 
 // Issuer returns the user who issued the room's credential of a kind. It returns "" if there is no such credential, if a
@@ -79,7 +80,8 @@ func (s *State) LinkIssuer(v Visitor) rotunda.UserID {
 			return s.Issuer(c)
 		}
 	}
-	return ""
+	retired, _ := s.retiredLink(v)
+	return retired.Issuer
 }
 
 // Inviter returns the issuer of a user's pending invitation, or "".
@@ -118,6 +120,9 @@ func (d *draft) revokeLapsed() {
 	if d.lapsed(d.Issuer(InvitationLink)) {
 		next := d.Admission
 		next.Link = ""
+		if d.Issuer(InvitationLink) != d.Series.Repeat.Host { // see inheritLink
+			d.noteRevoked(&next)
+		}
 		d.emitAsNode(Event{Type: EventAdmission, Admission: &next, Reason: RoleEnded})
 	}
 	if d.lapsed(d.Issuer(SpeakerLinkKey)) {
@@ -159,6 +164,8 @@ func (s *State) trackIssues(e Event) {
 	switch {
 	case e.Reason == RoleEnded && issuer != "":
 		put(&s.issues, c, issue{By: issuer, Revoked: e.At})
+	case e.Reason == ReasonBan:
+		put(&s.issues, c, issue{By: issuer, Revoked: e.At, Ban: true})
 	case hash != "" && e.By != "":
 		put(&s.issues, c, issue{By: e.By})
 	default:
@@ -166,11 +173,12 @@ func (s *State) trackIssues(e Event) {
 	}
 }
 
-// ViewRevoked describes a credential that ended with its issuer's role.
+// ViewRevoked describes a credential that ended with its issuer's role or by a ban.
 type ViewRevoked struct {
-	User rotunda.UserID `json:"user" doc:"The user who had created the link or URL." example:"g_7h2k9m4p"`
+	User rotunda.UserID `json:"user" doc:"The user who had created the link or URL. Empty if a back end had." example:"g_7h2k9m4p"`
 	Name string         `json:"name,omitempty" doc:"That user's last name on stage." example:"Eve"`
 	At   time.Time      `json:"at" doc:"When it was revoked." example:"2026-11-23T12:11:00Z"`
+	Ban  bool           `json:"ban,omitempty" doc:"Whether a ban from the private room has ended the link, and not its creator's loss of their role." example:"true"`
 }
 
 // viewRevoked shows the host and co-hosts which credentials have ended and have not been replaced.
@@ -178,7 +186,7 @@ func (s *State) viewRevoked(v *View, u rotunda.UserID) {
 	for c, i := range s.issues {
 		if !i.Revoked.IsZero() && s.Moderates(u) {
 			name, _ := s.SpeakerName(i.By)
-			put(&v.Revoked, c, ViewRevoked{User: i.By, Name: name, At: i.Revoked})
+			put(&v.Revoked, c, ViewRevoked{User: i.By, Name: name, At: i.Revoked, Ban: i.Ban})
 		}
 	}
 }

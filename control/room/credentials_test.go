@@ -71,7 +71,31 @@ func TestCredentialsEndWithTheRole(t *testing.T) {
 func TestCredentialsOutlastOtherChanges(t *testing.T) {
 	s := restoredAfter(t, cohostIssues(t, 1), "ada", SetRole{User: "cleo", Role: rotunda.Host})
 	wantCredentials(t, s, "after the issuer became host", true)
-	wantCredentials(t, restoredAfter(t, s, "cleo", Remove{User: "ada", Ban: true}), "after another user's ban", true)
+	wantCredentials(t, restoredAfter(t, s, "cleo", Remove{User: "ada"}), "after another user's removal", true)
+}
+
+// A ban retires the links at once, whether it is a sanction or was decided while the log was unavailable.
+func TestEveryBanRetiresLinks(t *testing.T) {
+	s := cohostIssues(t, 1)
+	now := s.CreatedAt.Add(time.Minute)
+	facts, err := s.Restrict(now, Actor{User: "ada"}, Remove{User: "eve", Ban: true})
+	if err != nil || len(facts) != 1 {
+		t.Fatalf("the offline ban is %v, %v; want one event", facts, err)
+	}
+	facts[0].ID = "ban"
+	strict := restoredAfter(t, s, "ada", Edit{Policy: PolicyEdit{"warningsMax": 1, "sanction": SanctionBan}})
+	for name, after := range map[string]*State{
+		"offline":  s.Overlay(facts),
+		"sanction": restoredAfter(t, strict, "ada", Warn{User: "eve", Reason: "Spam"}),
+	} {
+		for _, hash := range []string{s.Admission.Link, s.Link.Proof} {
+			anonymous, newcomer := Visitor{Proof: hash}, Visitor{Proof: hash, User: "g_new", GuestSince: now.Add(time.Hour)}
+			known := Visitor{Proof: hash, User: "g_old", GuestSince: s.CreatedAt.Add(-time.Hour)}
+			if after.Admits(anonymous) || after.Admits(newcomer) || !after.Admits(known) {
+				t.Errorf("%s: admits %v without a token, %v a new guest, %v an earlier one", name, after.Admits(anonymous), after.Admits(newcomer), after.Admits(known))
+			}
+		}
+	}
 }
 
 // An offline removal ends the credentials at once. Ticks record that later, in appends of a bounded size.

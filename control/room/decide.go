@@ -41,7 +41,7 @@ func (d *draft) emit(e Event) {
 	if e.Type == EventEnded {
 		d.removeTemporaryPolls()
 		d.returnToOwner()
-		d.restrictLockedRecording()
+		d.withholdRecording()
 	}
 	if len(d.events) == 0 {
 		d.State = d.State.Clone()
@@ -93,7 +93,7 @@ func (d *draft) admit(cmd Command) error {
 // settled commands make sense in a room that is over: most of them are carried out by its end already.
 func settled(cmd Command) bool {
 	switch cmd.(type) {
-	case End, Erase, CompleteOccurrence, SetAdmission, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, MarkRecordingReady, MarkAttendanceReady, WithdrawConsent, AddWithdrawalKey, Speaking,
+	case End, Erase, CompleteOccurrence, FollowLinks, SetAdmission, CloseLink, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, MarkRecordingReady, MarkAttendanceReady, WithdrawConsent, AddWithdrawalKey, Speaking,
 		ReportUnmixed, KeepRecording, RemoveQuestion, ClosePoll, RemovePoll:
 		return true
 	}
@@ -262,6 +262,10 @@ func (c Edit) decide(d *draft) error {
 		next.StartsAt = at(c.StartsAt)
 		if err := d.planned(next.StartsAt); err != nil && !(next.StartsAt.Equal(d.Details.StartsAt) && next.StartsAt.After(d.now)) {
 			return err // an earlier release may have accepted a later time, and clients send it back unchanged
+		}
+		if passed := d.Series.Repeat.Following(later(d.now, d.Details.StartsAt), 1); !c.SkipLater && len(passed) > 0 && !passed[0].After(next.StartsAt) {
+			return fmt.Errorf("startsAt: the series would lose its occurrence at %s; choose an earlier time, or set skipLater: %w",
+				passed[0].Format(time.RFC3339), ErrConflict)
 		}
 	}
 	next, err := next.checked()

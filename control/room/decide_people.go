@@ -336,6 +336,9 @@ func (c Remove) decide(d *draft) error {
 		d.succeed(heir, SuccessionRemoved)
 	}
 	d.emit(e)
+	if !before.Ban || extends {
+		d.retireLinks(c.User)
+	}
 	return nil
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 // Erase deletes a room's details, participants and user-written text, and ends the room if necessary. Bans that cover
-// all of the host's rooms remain.
+// all of the host's rooms remain, and so does the link to the next occurrence of a series.
 type Erase struct {
 	Record bool // keep the moderation log
 }
@@ -55,6 +55,7 @@ func (s *State) applyErased(e Event) {
 		Home: s.Home, Epoch: s.Epoch, Fence: s.Fence, Hitless: s.Hitless, Details: Details{Mode: s.Details.Mode, Policy: s.Details.Policy},
 		Admission: Admission{Unlisted: s.Admission.Unlisted}, given: s.given, epochFloor: s.epochFloor, adopted: s.adopted, removed: bans, Erased: Erased{At: e.At, Record: e.Note == keepModerationLog},
 		StandIn: s.StandIn,
+		Series:  Series{Seed: s.Series.Seed, Next: s.Series.Next},
 		Setup:   Setup{Attendance: s.Setup.Attendance}, // shows that the room may have attendance rows to delete
 	}
 	put(&s.stage, s.Host, Participant{User: host.User, Role: rotunda.Host, Muted: true, SSRC: host.SSRC, Epoch: host.Epoch, Since: host.Since})

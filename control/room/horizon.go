@@ -79,6 +79,7 @@ func (s *State) onStageSince(now time.Time, u rotunda.UserID) time.Time {
 // admittedSince returns since when a private room has accepted the oldest of a visitor's credentials, or now.
 func (s *State) admittedSince(now time.Time, v Visitor, stay Stay) time.Time {
 	since, u := now, v.User
+	retired, known := s.retiredLink(v)
 	for _, c := range []struct {
 		valid bool
 		since time.Time
@@ -88,6 +89,7 @@ func (s *State) admittedSince(now time.Time, v Visitor, stay Stay) time.Time {
 		{v.SignedIn && s.Admission.SignedIn, s.opened.SignedIn},
 		{s.accepts(InvitationLink, v.Proof), s.opened.Link},
 		{s.accepts(SpeakerLinkKey, v.Proof), s.Link.At},
+		{known, retired.Opened},
 		{v.Ticket, stay.TokenIssued},
 		{v.Ticket && !stay.Since.IsZero(), stay.Since}, // the token may have replaced an older one
 	} {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"rotunda"
@@ -41,8 +42,8 @@ func (s *State) Restrict(now time.Time, a Actor, cmd Command) ([]Event, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", cmd.Name(), err)
 	}
-	d.events = slices.DeleteFunc(d.events, func(e Event) bool { // Adopt derives these from the end
-		return e.Type == EventRecordEdited || e.Role == rotunda.Host
+	d.events = slices.DeleteFunc(d.events, func(e Event) bool { // Adopt derives these from the end or the ban
+		return e.Type == EventRecordEdited || e.Role == rotunda.Host || e.Type == EventAdmission || e.Type == EventLinkClosed
 	})
 	for i := range d.events {
 		e := &d.events[i]
@@ -79,11 +80,14 @@ func (s *State) Adopt(facts []Event) []Event {
 		fact.Seq = d.Seq + 1
 		d.Apply(fact)
 		d.events = append(d.events, fact)
+		if fact.Ban {
+			d.adoptRetirement(fact)
+		}
 	}
 	return d.events
 }
 
-// adoptEnd applies an offline end. As with any end, the recording of a locked room becomes private first.
+// adoptEnd applies an offline end. As with any end, the recording may become private first.
 func (d *draft) adoptEnd(e Event) {
 	first := len(d.events)
 	id := e.ID
@@ -98,6 +102,17 @@ func (d *draft) adoptEnd(e Event) {
 			suffix = "h"
 		}
 		d.events[i].ID, d.events[i].Fact = cmp.Or(d.events[i].ID, e.ID+suffix), true
+		d.adopt(d.events[i].ID)
+	}
+}
+
+// adoptRetirement retires a private room's links after an offline ban.
+func (d *draft) adoptRetirement(ban Event) {
+	first := len(d.events)
+	d.now = ban.At
+	d.retireLinks(ban.User)
+	for i := first; i < len(d.events); i++ {
+		d.events[i].ID, d.events[i].Fact = ban.ID+"l"+strconv.Itoa(i-first), true
 		d.adopt(d.events[i].ID)
 	}
 }

@@ -32,14 +32,18 @@ func (s *State) Publisher() rotunda.UserID {
 	return cmp.Or(s.Recording.PublishedBy, owner)
 }
 
-// restrictLockedRecording makes the recording of a locked room private, unless its owner has published it. It runs just
-// before the room ends. It emits the change as an ordinary edit event, so that nodes of older versions also enforce it
-// and the recordings of rooms that ended earlier keep their access.
-func (d *draft) restrictLockedRecording() {
-	edition := d.Recording.Edit
-	if !d.Locked() || d.Recording.Since.IsZero() || edition.Access != AccessLink {
+// withholdRecording makes a recording private just before its room ends, unless its owner has published it or the link is
+// known only to the intended audience. That is not so if the room is locked, or if it has been listed and the owner has not
+// chosen AccessLink.
+//
+// The change is an ordinary edit event, so that nodes of older versions also enforce it and the recordings of rooms that
+// ended earlier keep their access.
+func (d *draft) withholdRecording() {
+	edit := d.Recording.Edit
+	exposed := d.Locked() || (d.Visibility() == Public || d.Admission.WasPublic) && !edit.Shared
+	if !exposed || d.Phase != Live || d.Recording.Since.IsZero() || edit.Access != AccessLink {
 		return
 	}
-	edition.Access = AccessPrivate
-	d.emitAsNode(Event{Type: EventRecordEdited, Edit: &edition})
+	edit.Access, edit.Shared = AccessPrivate, false
+	d.emitAsNode(Event{Type: EventRecordEdited, Edit: &edit})
 }

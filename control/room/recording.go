@@ -315,6 +315,7 @@ func (s *State) summarizeRecording(v *Summary) {
 		return
 	}
 	v.Recorded, v.Replay = true, s.Recording.Edit.Access == AccessPublic && !s.ID.Private()
+	v.RecordingPrivate = s.Recording.Edit.Access == AccessPrivate
 	v.RecordingReady, v.Duration, v.DurationPending = s.Recording.Ready, s.Recording.Duration, s.Recording.Changed != 0
 	v.Kept, v.ConsentedKeep = s.Recording.Kept, s.consentedKeep()
 	if owner, _ := s.RecordingOwner(); owner != s.Host {

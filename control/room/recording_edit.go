@@ -20,7 +20,7 @@ type Access string
 
 // The kinds of access.
 const (
-	AccessLink    Access = ""        // anyone with the room's link
+	AccessLink    Access = ""        // anyone with the room's link; see also draft.withholdRecording
 	AccessPublic  Access = "public"  // everyone; listed in the owner's podcast feed
 	AccessPrivate Access = "private" // only the owner
 )
@@ -37,6 +37,8 @@ type RecordingEdit struct {
 	Cuts        Cuts    `json:"cuts,omitempty"`        // never modified in place
 	Title       string  `json:"title,omitempty"`       // empty: the room's title
 	Description *string `json:"description,omitempty"` // nil: the room's description; never modified in place
+
+	Shared bool `json:"shared,omitempty"` // the owner chose AccessLink before the room ended
 }
 
 // DroppedMax is how many uploaded passages can be dropped from a recording.
@@ -84,7 +86,9 @@ func (c EditRecording) decide(d *draft) error {
 	next := d.Recording.Edit
 	replace(&next.Begins, c.Begins)
 	replace(&next.Ends, c.Ends)
-	replace(&next.Access, c.Access)
+	if c.Access != nil {
+		next.Access, next.Shared = *c.Access, *c.Access == AccessLink && d.Phase != Ended
+	}
 	if !next.Ends.IsZero() && !next.Begins.Before(next.Ends) {
 		return fmt.Errorf("ends: %w: must be later than begins", ErrInvalid)
 	}
@@ -150,7 +154,7 @@ func (e RecordingEdit) sameAudio(o RecordingEdit) bool {
 
 func (e RecordingEdit) equal(o RecordingEdit) bool {
 	sameDescription := e.Description == o.Description || e.Description != nil && o.Description != nil && *e.Description == *o.Description
-	return e.sameAudio(o) && e.Access == o.Access && e.Title == o.Title && sameDescription &&
+	return e.sameAudio(o) && e.Access == o.Access && e.Shared == o.Shared && e.Title == o.Title && sameDescription &&
 		slices.EqualFunc(e.Chapters, o.Chapters, func(a, b Chapter) bool { return a.At.Equal(b.At) && a.Title == b.Title })
 }
 

@@ -60,7 +60,7 @@ var eventDocs = []struct {
 		{EventUnlocked, "The room was unlocked."},
 		{EventSeries, "The schedule of a recurring room was set or stopped, its choice to record changed, or its next occurrence was created."},
 		{EventAttendanceReady, "The attendance report of an ended room can be read at `GET /v1/rooms/{room}/attendance`."},
-		{EventAdmission, "The rules for who may enter the room changed."},
+		{EventAdmission, "The rules for who may enter the room changed. `reason` is `ban` if a ban ended a private room's link, and `series` if the link ended in another occurrence."},
 	}},
 	{"Backstage", []eventDoc{
 		{EventBackstageOpened, "The users on the stage of a scheduled room can hear each other for a limited time. The room is not live."},
@@ -88,7 +88,7 @@ var eventDocs = []struct {
 		{EventInterpreterAssigned, "The user was assigned to an interpretation channel, and is muted."},
 		{EventInterpreterRemoved, "The user is no longer an interpreter. The events `role` and `removed` can also end an assignment."},
 		{EventLinkOpened, "A speaker link was created. Its holders can go on stage without approval."},
-		{EventLinkClosed, "The speaker link was revoked. `reason` is `role-ended` if its creator lost their role; `admission`, `captions` and `declined` use that reason too."},
+		{EventLinkClosed, "The speaker link was revoked. `reason` is `role-ended` if its creator lost their role; `admission`, `captions` and `declined` use that reason too. It is `ban` after a ban from a private room."},
 		{EventRole, "The role of `user` changed."},
 		{EventClaimed, "`user` took the role that their token grants."},
 		{EventSucceeded, "`user` became the host automatically; `reason` says why."},

@@ -50,17 +50,27 @@ func (s *State) inheritedCohosts(p Policy, gone func(rotunda.UserID, time.Time) 
 
 // inheritLink sets the next occurrence's invitation link. The link continues if its creator is a host or co-host there.
 // A link that was replaced or revoked never returns, with one exception: the owner regains their role in the next
-// occurrence, and with it a link that ended with that role.
+// occurrence, and with it a link that ended with that role. A retired link stays so, unless the ban ends with this room.
 func (in *inheritance) inheritLink(s *State) {
-	owner, issuer := s.Series.Repeat.Host, s.Issuer(InvitationLink)
+	owner, issuer, link := s.Series.Repeat.Host, s.Issuer(InvitationLink), s.Admission.Link
+	in.admission.Retired, in.admission.Revoked = nil, nil
+	for _, l := range s.Admission.Retired {
+		switch {
+		case l.Speaker:
+		case l.Confined && s.Admission.Link == "":
+			issuer, link = l.Issuer, l.Hash
+		default:
+			in.admission.Retired = append(in.admission.Retired, RetiredLink{Hash: l.Hash, Issuer: l.Issuer, At: l.At})
+		}
+	}
 	switch last := s.issues[InvitationLink]; {
-	case last.By == owner && !last.Revoked.IsZero(): // the owner's settings still have the link
+	case last.By == owner && !last.Revoked.IsZero() && !last.Ban: // the owner's settings still have the link
 	case issuer == "" || issuer == owner:
-		in.admission.Link = s.Admission.Link
+		in.admission.Link = link
 	default:
 		in.admission.Link = ""
 		if slices.ContainsFunc(in.cohosts, func(e Event) bool { return e.User == issuer }) {
-			in.cohostLink, in.linkIssuer = s.Admission.Link, issuer
+			in.cohostLink, in.linkIssuer = link, issuer
 		}
 	}
 }

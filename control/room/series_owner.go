@@ -83,6 +83,7 @@ func (o *OwnerSettings) mergeDetails(was, now Details) {
 func (o *OwnerSettings) mergeAdmission(was, now Admission, owner rotunda.UserID) {
 	a := &o.Admission
 	mergeField(&a.Unlisted, was.Unlisted, now.Unlisted)
+	mergeField(&a.WasPublic, was.WasPublic, now.WasPublic)
 	mergeField(&a.SignedIn, was.SignedIn, now.SignedIn)
 	mergeField(&a.Link, was.Link, now.Link)
 	a.Members = mergeUsers(a.Members, was.Members, now.Members, MembersMax)

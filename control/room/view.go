@@ -36,6 +36,8 @@ type View struct {
 	Queue        Wait                               `json:"queue" doc:"The length of the speaker queue and the estimated wait."`
 	Place        int                                `json:"place,omitempty" doc:"The caller's position in the queue, starting at 1. Set in the event stream with brief=true." example:"12"`
 
+	WasPublic bool `json:"wasPublic,omitempty" doc:"Whether this unlisted room, or its series, has been public." example:"true"`
+
 	OwnTitle string `json:"ownTitle,omitempty" doc:"The room's own title, while title is that of a chapter." example:"Tides and salt"`
 
 	RulesVersion uint64                            `json:"rulesVersion" doc:"Increases each time the rules change." example:"1"`
@@ -70,7 +72,7 @@ type View struct {
 
 	Bots map[rotunda.UserID]ViewBot `json:"bots,omitempty" doc:"The connected bots, by user ID, including those that only listen."`
 
-	Revoked map[Credential]ViewRevoked `json:"revoked,omitempty" doc:"The links that ended because their creator is no longer a host or co-host, under the keys invitationLink, speakerLink and captionUrl. An entry remains until the link is replaced. Only the host and co-hosts see this."`
+	Revoked map[Credential]ViewRevoked `json:"revoked,omitempty" doc:"The links that ended because their creator is no longer a host or co-host, or because of a ban, under the keys invitationLink, speakerLink and captionUrl. An entry remains until the link is replaced. Only the host and co-hosts see this."`
 
 	Captions       *ViewCaptions       `json:"captions,omitempty" doc:"Set if the room has live captions or is set up to receive them."`
 	Interpretation *ViewInterpretation `json:"interpretation,omitempty" doc:"Set if the room has interpretation channels."`
@@ -147,6 +149,7 @@ type ViewRecording struct {
 	Suspended bool             `json:"suspended,omitempty" doc:"Whether recording is off because no node can store it. It resumes automatically unless it is stopped." example:"false"`
 	Since     time.Time        `json:"since" doc:"When recording was last started or stopped." example:"2026-11-23T12:01:00Z"`
 	Access    Access           `json:"access,omitempty" doc:"Who can play the recording: everyone (public), only its owner (private) or, if omitted, anyone with the link." example:"public"`
+	Shared    bool             `json:"shared,omitempty" doc:"Whether the owner has chosen that the link of a public room plays the recording after the end." example:"true"`
 	Cut       bool             `json:"cut,omitempty" doc:"Whether the recording is trimmed." example:"true"`
 	Ready     bool             `json:"ready,omitempty" doc:"Whether the event recording_ready has occurred." example:"true"`
 	Agreed    []rotunda.UserID `json:"agreed" nullable:"false" doc:"The users who consented to be recorded. No one else is recorded." example:"[\"g_7h2k9m4p\"]"`
@@ -277,7 +280,7 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 	}
 	if r := s.Recording; !r.Since.IsZero() {
 		v.Recording = &ViewRecording{On: r.On, Since: r.Since, Access: r.Edit.Access, Cut: r.Edit.Trimmed(), Ready: r.Ready, Agreed: append([]rotunda.UserID{}, slices.Sorted(maps.Keys(s.agreed))...)}
-		v.Recording.Suspended = r.Suspended
+		v.Recording.Suspended, v.Recording.Shared = r.Suspended, r.Edit.Shared
 		v.Recording.Owner, v.Recording.OwnerName = s.RecordingOwner()
 		s.viewReplay(v.Recording)
 	}
@@ -377,6 +380,8 @@ type Summary struct {
 	Kept            Keeping        `json:"kept,omitzero" required:"false" doc:"Present if the replay is or was kept beyond the retention period."`
 	ConsentedKeep   Seconds        `json:"consentedKeep,omitempty" doc:"The shortest retention that a speaker accepted, in seconds." example:"2592000"`
 	Backstage       bool           `json:"backstage,omitempty" doc:"Whether the room is scheduled and its backstage is open." example:"true"`
+	// RecordingPrivate lets the room stay in public lists, where its ID then gives no access to the recording.
+	RecordingPrivate bool `json:"recordingPrivate,omitempty" doc:"Whether only its owner can play the recording." example:"true"`
 	// AttendancePending lets every node find the reports that are still to be announced.
 	AttendancePending bool `json:"attendancePending,omitempty" doc:"Whether the room has ended and the event attendance_ready has yet to occur." example:"true"`
 	// Regions are those that the room's audio and content stay in. Nodes elsewhere do not list it.

@@ -35,6 +35,16 @@ void test("only a moved occurrence is overridden", () => {
   assert.ok(!file("2027-03-28T01:30:00Z", { localTime: "2027-03-28T02:30:00" }).includes("RECURRENCE-ID")); // a nonexistent local time
 });
 
+void test("a move excludes the occurrences that it has passed", () => {
+  const excluded = (startsAt: string, repeat: Partial<Repeat> = {}) =>
+    [...file(startsAt, repeat).matchAll(/EXDATE;TZID=Europe\/Berlin:(.*)/g)].map((m) => m[1]);
+  assert.deepEqual(excluded("2027-03-30T16:59:00Z"), []);
+  assert.deepEqual(excluded("2027-03-30T17:00:00Z"), ["20270330T190000"]); // after the change to summer time
+  assert.deepEqual(excluded("2027-04-08T09:00:00Z"), ["20270330T190000", "20270406T190000"]);
+  const monthly = { rule: "monthly", day: 31, localTime: "2027-01-31T19:00:00" } as const;
+  assert.deepEqual(excluded("2027-04-01T09:00:00Z", monthly), ["20270228T190000", "20270331T190000"]);
+});
+
 void test("rules cover every interval and short months", () => {
   const rule = (repeat: Partial<Repeat>) => /RRULE:(.*)/.exec(file("2027-03-23T18:00:00Z", repeat))?.[1];
   assert.equal(rule({ rule: "daily" }), "FREQ=DAILY");

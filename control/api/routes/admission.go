@@ -34,7 +34,7 @@ func (a *routes) registerAdmission() {
 		ID: "setAdmission", Storage: api.Reserved, Method: http.MethodPatch, Path: "/v1/rooms/{room}/admission", Tag: "Rooms",
 		Summary: "Change who can find and enter a room",
 		About: "Omitted fields are unchanged. Listeners who lose access are disconnected. Requires the host or co-host role. Also " +
-			"works after the room has ended.", OperatorMay: true,
+			"works after the room has ended. A link that is revoked or replaced ends in every occurrence of a series.", OperatorMay: true,
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditModeration,
 	}, func(in *api.RoomAnd[admissionBody]) (string, room.Command) {
 		return in.Room, in.Body.command(in.Body.Visibility)

@@ -65,7 +65,8 @@ func (a *routes) registerLobby() {
 	api.Register(a, api.Operation{
 		ID: "listRooms", Method: http.MethodGet, Path: "/v1/rooms", Tag: "Rooms", Summary: "List rooms",
 		About: "Lists the rooms in the lobby. Paging with cursors returns each room that exists throughout exactly once, even while " +
-			"other rooms are added or removed. Unlisted and private rooms, and rooms that ended locked, appear only with the " +
+			"other rooms are added or removed. Unlisted and private rooms, rooms that ended locked, and rooms whose replay is shared only by " +
+			"link appear only with the " +
 			"token of their host or creator, a token for that room, or an operator token. An ended room is listed for a week, and a public " +
 			"replay for as long as its recording is kept.",
 		AcceptsToken: true, IgnoresBadToken: true, Errors: []int{http.StatusNotModified, http.StatusUnauthorized, http.StatusForbidden},

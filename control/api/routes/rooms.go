@@ -46,6 +46,7 @@ type (
 	editBody struct {
 		Title       *string           `json:"title,omitempty" minLength:"1" maxLength:"480" example:"What the tide brings back" doc:"1 to 120 characters."`
 		TitleScope  room.TitleScope   `json:"titleScope,omitempty" enum:"room,chapter" example:"room" doc:"Keeps later occurrences from inheriting the title. With chapter, the room must be live, and gets its own title back when it ends."`
+		SkipLater   bool              `json:"skipLater,omitempty" example:"false" doc:"Lets startsAt pass later occurrences of a series, which then do not take place."`
 		Description *string           `json:"description,omitempty" maxLength:"8000" example:"A walk along the shore." doc:"At most 2,000 characters. Line breaks are allowed."`
 		Rules       *string           `json:"rules,omitempty" maxLength:"16000" example:"One at a time." doc:"At most 4,000 characters. Line breaks are allowed."`
 		Mode        *room.Mode        `json:"mode,omitempty" enum:"discussion,qa,lecture,rotation" example:"qa" doc:"Changing the mode also applies its default policy."`
@@ -128,7 +129,7 @@ func (a *routes) registerRooms() {
 		b := in.Body
 		return in.Room, room.Edit{
 			Title: b.Title, Description: b.Description, Rules: b.Rules, Mode: b.Mode, Tags: b.Tags, Language: b.Language,
-			StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy, TitleScope: b.TitleScope,
+			StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy, TitleScope: b.TitleScope, SkipLater: b.SkipLater,
 		}
 	})
 	api.Command(a, api.Operation{

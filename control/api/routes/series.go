@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control"
 	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/room"
@@ -63,17 +64,15 @@ func (a *routes) registerSeries() {
 	api.Register(a, api.Operation{
 		ID: "getNextOccurrence", Method: http.MethodGet, Path: one + "/next", Tag: tag, Summary: "Find the current occurrence of a series",
 		About: "For an ended occurrence of a recurring room, returns the occurrence that is now scheduled or live. A public room " +
-			"does not reveal an unlisted occurrence, and a private occurrence is returned only to callers that it admits.",
-		AcceptsToken: true, Errors: []int{http.StatusServiceUnavailable},
+			"does not reveal an unlisted occurrence, and a private occurrence is returned only to callers that it admits. " +
+			"Also works for an erased occurrence, which responds with 404 if there is no such room.",
+		AcceptsToken: true, AfterErasure: true, Errors: []int{http.StatusServiceUnavailable},
 		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, a.getNextOccurrence)
 }
 
 func (a *routes) getNextOccurrence(ctx context.Context, in *api.RoomCall) (*api.BodyOf[nextBody], error) {
 	s, err := a.cfg.Control.Get(ctx, rotunda.RoomID(in.Room))
-	if err == nil && !s.Erased.At.IsZero() {
-		err = api.ErrErased
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +84,13 @@ func (a *routes) getNextOccurrence(ctx context.Context, in *api.RoomCall) (*api.
 	if next != nil && a.revealsOccurrence(ctx, s, next) {
 		out.Body.Next = &occurrence{ID: next.ID, State: next.Phase, Title: next.Details.Title, StartsAt: next.Details.StartsAt}
 	}
-	return out, nil
+	switch {
+	case out.Body.Next != nil || s.Erased.At.IsZero():
+		return out, nil
+	case s.ID.Private(): // the room no longer knows whom it admitted
+		return nil, control.ErrUnknownRoom
+	}
+	return nil, api.ErrErased
 }
 
 // revealsOccurrence reports whether a caller with access to the room from may learn of the later occurrence next.

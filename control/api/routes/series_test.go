@@ -122,7 +122,7 @@ func TestNextOccurrenceDoesNotLeak(t *testing.T) {
 		check("the invitation link", n.nextOccurrence(first+"/next?key="+key, ""), second)
 		check("a member's token", n.nextOccurrence(first+"/next", bob), second)
 		n.want(200, "PATCH", second+"/admission", ada, `{"members":[],"key":""}`)
-		check("a revoked link", n.nextOccurrence(first+"/next?key="+key, ""), "")
+		n.want(404, "GET", first+"/next?key="+key, "", "")
 		check("a former member's token", n.nextOccurrence(first+"/next", bob), "")
 
 		n.want(200, "PATCH", second+"/admission", ada, `{"members":["bob"]}`)
@@ -132,6 +132,7 @@ func TestNextOccurrenceDoesNotLeak(t *testing.T) {
 		third := n.skip(n.skip(second, ada), ada)
 		check("a co-host's link", n.nextOccurrence(second+"/next?key="+key+"-of-bob", ""), third)
 		n.want(200, "PUT", third+"/participants/bob/role", ada, `{"role":"speaker"}`)
-		check("a former co-host's link", n.nextOccurrence(second+"/next?key="+key+"-of-bob", ""), "")
+		synctest.Wait()
+		n.want(404, "GET", second+"/next?key="+key+"-of-bob", "", "")
 	})
 }

@@ -122,6 +122,7 @@ func TestDownloadToken(t *testing.T) {
 			})
 			ada, bob := apitest.Bearer(t, "ada", nil), apitest.Bearer(t, "bob", nil)
 			n.Want(200, "POST", path+"/end", ada, "")
+			n.Want(200, "PATCH", path+"/recording", ada, `{"access":"link"}`)
 			bobs := n.Want(201, "POST", path+"/recording/download-token", bob, "").Body["token"].(string)
 			n.Want(200, "PATCH", path+"/recording", ada, `{"access":"private"}`)
 			n.Want(404, "POST", path+"/recording/download-token", bob, "")
@@ -147,6 +148,7 @@ func TestDownloadToken(t *testing.T) {
 func TestRecordingFiles(t *testing.T) {
 	n, fake, path := recordedRoom(t, nil)
 	n.Want(200, "POST", path+"/end", apitest.Bearer(t, "ada", nil), "")
+	n.Want(200, "PATCH", path+"/recording", apitest.Bearer(t, "ada", nil), `{"access":"link"}`)
 	for _, file := range []string{".opus", ".m4a", ".vtt", "/files/talk.opus"} {
 		n.Want(200, "GET", path+"/recording"+file+"?_=1&fbclid=x", "", "")
 	}
@@ -230,6 +232,7 @@ func TestOnlyTheOwnerGetsTracks(t *testing.T) {
 	ada, list, file := apitest.Bearer(t, "ada", nil), path+"/recording/tracks", path+"/recording/tracks/ada"
 	n.Want(409, "GET", list, ada, "")
 	n.Want(200, "POST", path+"/end", ada, "")
+	n.Want(200, "PATCH", path+"/recording", ada, `{"access":"link"}`)
 	n.Want(401, "GET", list, "", "")
 	n.Want(401, "GET", file, "", "")
 	backEnd := apitest.Bearer(t, "backend", func(c *token.Claims) { c.Room, c.Manage = roomID(path), true })

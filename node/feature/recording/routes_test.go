@@ -103,6 +103,10 @@ func TestRecording(t *testing.T) {
 	if a := n.Want(200, "DELETE", room+"/recording/agreement", bob, ""); len(agreed(a)) != 1 {
 		t.Errorf("after Bob withdraws in the ended room: got %s, want 1 consent", a.Raw)
 	}
+	if a := n.Want(404, "GET", audio, "", ""); !strings.Contains(a.Raw, "private") {
+		t.Errorf("download before the owner has shared the recording: got %s, want that it is private", a.Raw)
+	}
+	n.Want(200, "PATCH", room+"/recording", ada, `{"access":"link"}`)
 	if a := n.Want(404, "GET", audio, "", ""); a.Problem() != "nothing-kept" {
 		t.Errorf("download without a file: got %s, want nothing-kept", a.Raw)
 	}
@@ -187,6 +191,7 @@ func TestChapters(t *testing.T) {
 		runtime.Gosched()
 	}
 	n.Want(200, "PATCH", room, ada, `{"title":"Ebb"}`)
+	n.Want(200, "PATCH", room+"/recording", ada, `{"access":"link"}`)
 	n.Want(200, "POST", room+"/end", ada, "")
 	s, err := n.Control.Get(t.Context(), rotunda.RoomID(strings.TrimPrefix(room, "/v1/rooms/")))
 	if err != nil {

@@ -130,7 +130,11 @@ var (
 
 var losses = []loss{
 	{name: "removed", byHost: true, hits: isNamed, in: []place{liveRoom}, mayReturn: true, apply: eachNamed(func(s *scene, h *holder) { remove(s, s.live, h.id(), `{}`) })},
-	{name: "banned from the room", byHost: true, hits: isNamed, in: []place{liveRoom}, apply: eachNamed(func(s *scene, h *holder) { remove(s, s.live, h.id(), `{"ban":true}`) })},
+	{
+		name: "banned from the room", byHost: true, hits: func(c credential) bool { return isNamed(c) || c == linkOnly }, in: []place{liveRoom},
+		apply: eachNamed(func(s *scene, h *holder) { remove(s, s.live, h.id(), `{"ban":true}`) }),
+	},
+	{name: "another user banned", hits: only(linkOnly), in: []place{liveRoom}, apply: func(s *scene) { remove(s, s.live, "mallory", `{"ban":true}`) }},
 	{name: "banned in another room of the host", byHost: true, hits: isNamed, in: bothRooms, apply: func(s *scene) {
 		other := s.host.CreateRoom()
 		for _, h := range s.named() {

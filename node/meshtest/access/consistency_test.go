@@ -186,6 +186,8 @@ func TestNextRequestSeesTheDecision(t *testing.T) {
 		ada.EndRoom(public)
 		ada.At(far).Expect(http.StatusConflict, "POST", api.RoomPath(public, "/captions"), line)
 
+		read(http.StatusNotFound, public, "/recording.opus")
+		write("PATCH", public, "/recording", `{"access":"link"}`)
 		read(http.StatusOK, public, "/recording.opus")
 		write("PATCH", public, "/recording", `{"access":"private"}`)
 		read(http.StatusNotFound, public, "/recording.opus")

@@ -114,6 +114,7 @@ func (s *story) record(host *meshtest.User) rotunda.RoomID {
 	defer host.Speak(id, 440).Close(s.t.Context())
 	time.Sleep(2 * time.Second)
 	host.EndRoom(id)
+	host.Expect(http.StatusOK, "PATCH", api.RoomPath(id, "/recording"), `{"access":"link"}`)
 	return id
 }
 

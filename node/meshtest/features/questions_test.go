@@ -131,6 +131,7 @@ func TestQuestionFromAskingToChapter(t *testing.T) {
 		}
 		time.Sleep(3 * time.Minute)
 		meshtest.WantText(t, "the table", p.rows(m), false, "questions/votes/")
+		p.expect(ada, http.StatusOK, "PATCH", "/recording", `{"access":"link"}`)
 		meshtest.WantText(t, "the recording", p.expect(cyd, http.StatusOK, "GET", "/recording", ""), true, "لماذا")
 		meshtest.WantText(t, "the questions' file", p.expect(ada.At(ap), http.StatusOK, "GET", "/questions.csv", ""), true, "\ufeffquestion,",
 			"\r\n'"+text+",1,answered,,true,")
@@ -410,6 +411,7 @@ func TestShowingTheNextQuestionAnswersThePrevious(t *testing.T) {
 		}
 		ada.EndRoom(p.id)
 		time.Sleep(3 * time.Second)
+		p.expect(ada, http.StatusOK, "PATCH", "/recording", `{"access":"link"}`)
 		meshtest.WantText(t, "the recording", p.expect(cyd, http.StatusOK, "GET", "/recording", ""), true, "Why two?", "Why salt?")
 	})
 }

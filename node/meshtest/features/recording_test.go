@@ -106,6 +106,7 @@ func TestRecordingSurvivesNodeLoss(t *testing.T) {
 		awaitRecorded(eu, 550)
 		speaker.Stop()
 		ada.EndRoom(room)
+		ada.Expect(http.StatusOK, "PATCH", api.RoomPath(room, "/recording"), `{"access":"link"}`)
 		for _, n := range survivors {
 			r := ada.At(n).Request("GET", api.RoomPath(room, "/recording.opus"), "", "Authorization", "")
 			if audio, err := opus.DecodeFile(strings.NewReader(r.Body), 300*pcm.Rate); err != nil || len(audio) < 10*pcm.Rate {

@@ -74,6 +74,7 @@ func TestTranscriptAcrossNodes(t *testing.T) {
 				t.Errorf("a node outside the room's regions can read row %s", rows[0].Key)
 			}
 		}
+		manager.Do("PATCH", path+"/recording", map[string]any{"access": "link"}, nil, http.StatusOK)
 		manager.Do("POST", path+"/end", nil, nil, http.StatusOK)
 
 		get := func(route string) (body []byte) {

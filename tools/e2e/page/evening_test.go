@@ -127,6 +127,6 @@ func TestPageHostsEvening(t *testing.T) {
 	ada.until("has no list of listeners", `document.querySelector(".crowd") === null`, e2e.Patience)
 
 	ada.keepsFocus("End room", "dialog, dialog *")
-	ada.sees("Anyone with the link can then play the recording.")
+	ada.sees("Only you can then play the recording.")
 	ada.keepsFocus("End for everyone", "main h1")
 }

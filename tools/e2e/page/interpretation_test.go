@@ -142,6 +142,7 @@ func (r *interpretedRoom) setUp() {
 	bob.sees("Spanish channel")
 
 	host.Call("POST", "/v1/rooms/"+r.id+"/recording", "", http.StatusOK, nil)
+	host.Call("PATCH", "/v1/rooms/"+r.id+"/recording", `{"access":"link"}`, http.StatusOK, nil)
 	bob.press("Yes, record me")
 	r.cyd = &e2e.Caller{T: r.t, URL: node, Token: signedAs(r.t, r.mesh, "cyd", "Cyd", "--bot")}
 	r.cyd.Call("POST", "/v1/rooms/"+r.id+"/requests", "{}", http.StatusOK, nil)

@@ -34,6 +34,7 @@ func TestPageKeptReplay(t *testing.T) {
 	p.until("has consented", `!document.querySelector(".consent")`, e2e.Patience)
 	speech.Wait(e2e.Patience)
 	ada.Call("POST", path+"/end", "", http.StatusOK, nil)
+	ada.Call("PATCH", path+"/recording", `{"access":"link"}`, http.StatusOK, nil)
 	p.replay(link)
 	e2e.Until(t, "the play is counted", func() bool {
 		var got struct{ Plays int }

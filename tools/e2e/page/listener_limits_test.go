@@ -14,6 +14,7 @@ func TestPageCatchesUpOnAnIPhone(t *testing.T) {
 	mesh := sharedNode(t)
 	ada, room := roomWithTone(t, mesh, "A phone in a tunnel")
 	ada.Call("POST", "/v1/rooms/"+room+"/recording", "", http.StatusOK, nil)
+	ada.Call("PATCH", "/v1/rooms/"+room+"/recording", `{"access":"link"}`, http.StatusOK, nil)
 	bob := openPhone(t, "Bob", iPhone)
 	bob.first(withoutOpus)
 	bob.away(false)

@@ -71,6 +71,7 @@ func TestMachineCaptionsFromSpeech(t *testing.T) {
 	ada := page.identity()
 	ada.T, ada.URL = t, mesh.URLs[0]
 	ada.Call("POST", api+"/recording", "", http.StatusOK, nil)
+	ada.Call("PATCH", api+"/recording", `{"access":"link"}`, http.StatusOK, nil)
 
 	e2e.Until(t, "the recognizer is available", func() bool {
 		_, settings := ada.Ask("GET", api+"/captions/settings", "", "")

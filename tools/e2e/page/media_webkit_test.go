@@ -108,6 +108,7 @@ func TestWebKit(t *testing.T) {
 	path := "/v1/rooms/" + room
 	ada.Call("PATCH", path, `{"policy":{"questions":"automatic"}}`, http.StatusOK, nil)
 	ada.Call("POST", path+"/recording", "", http.StatusOK, nil)
+	ada.Call("PATCH", path+"/recording", `{"access":"link"}`, http.StatusOK, nil)
 	card := startSoundCard(t)
 	w := startWebKit(t, card)
 	if err := w.call("POST", "/url", map[string]string{"url": mesh.URLs[0]}, nil); err != nil {

@@ -109,6 +109,7 @@ func TestPageQuestionsAndPolls(t *testing.T) {
 	bob.sees("invited you")
 	ada.press("Mark as answered")
 	bob.doesNotSeeSoon(question)
+	host.Call("PATCH", path+"/recording", `{"access":"link"}`, http.StatusOK, nil)
 	host.Call("POST", path+"/end", "", http.StatusOK, nil)
 
 	bob.until("sees the question as a chapter", `document.querySelector(".replay-side")?.innerText.includes("two tides a day?")`, e2e.Patience)

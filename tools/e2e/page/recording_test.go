@@ -69,6 +69,9 @@ func TestRecordAndReplay(t *testing.T) {
 	ada.press("More")
 	ada.press("End room")
 	ada.press("End for everyone")
+	cyd.sees("The replay will appear here if the host shares it.")
+	cyd.screen("replay-not-shared")
+	ada.sharesByLink()
 
 	cyd.replay(mesh.URLs[2] + link)
 	cyd.until("sees who talks when", `/\d:\d\d Ada/.test(document.querySelector(".turns")?.textContent)`, e2e.Patience)

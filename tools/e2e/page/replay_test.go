@@ -139,6 +139,16 @@ func (p *page) publishes() {
 	p.press("Publish for everyone")
 }
 
+// sharesByLink lets anyone with the link play the replay of a public room.
+func (p *page) sharesByLink() {
+	p.t.Helper()
+	p.selects(`.edition select`, "link")
+	p.sees("anyone who saw it in the lobby may have the link")
+	p.screen("share-by-link")
+	p.press("Share by link")
+	p.sees("Changes saved.")
+}
+
 // seekReplay moves the seek bar.
 func (p *page) seekReplay(position float64) {
 	p.t.Helper()

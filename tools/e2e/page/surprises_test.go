@@ -103,7 +103,8 @@ func TestNothingIsRecordedOrPublishedUnnoticed(t *testing.T) {
 	ada.sees("Let everyone listen to this replay?")
 	ada.screen("publish")
 	ada.press("Cancel")
-	ada.until("has not published", `document.querySelector(".edition select").value === "link"`, e2e.Patience)
+	ada.until("has not published", `document.querySelector(".edition select").value === "private"`, e2e.Patience)
+	ada.sharesByLink()
 	ada.selects(`.edition select`, "private")
-	ada.sees("Changes saved.") // restricting needs no confirmation
+	e2e.Until(t, "restricting needs no confirmation", func() bool { return evalNumber(ada, recordingInfoScript+`.then((r) => r.status ?? 200)`) == 404 })
 }

@@ -75,6 +75,7 @@ func TestPageOnAnOldIPhone(t *testing.T) {
 	ada, room := roomWithTone(t, mesh, "On a phone")
 	path, link := "/v1/rooms/"+room, mesh.URLs[0]+"/r/"+room
 	ada.Call("POST", path+"/recording", "", http.StatusOK, nil)
+	ada.Call("PATCH", path+"/recording", `{"access":"link"}`, http.StatusOK, nil)
 	bob := openPhone(t, "Bob", iPhone)
 	bob.first(withoutOpus)
 	bob.open(link)

@@ -1,4 +1,4 @@
-import { transitions, utcOffsets } from "./repeat.ts";
+import { occurrencesUntil, transitions, utcOffsets } from "./repeat.ts";
 import type { Repeat } from "./view.ts";
 
 /** The fields of a scheduled room that a calendar needs. */
@@ -54,16 +54,20 @@ function eventOf(appointment: Appointment, times: string[], now: number): string
   ];
 }
 
-/** seriesOf returns the time zone and the recurring event. If this occurrence was moved, a second event overrides it with the times in moved. */
+/**
+ * seriesOf returns the time zone and the recurring event. If this occurrence was moved, a second event overrides it with the times in moved,
+ * and the occurrences that it has passed are excluded.
+ */
 function seriesOf(appointment: Appointment, repeat: Repeat, moved: string[], now: number): string[] {
   const offsetAt = utcOffsets(repeat.timeZone);
   const wall = Date.parse(`${repeat.localTime}Z`);
   const regular = `TZID=${repeat.timeZone}:${localStamp(wall)}`;
   const start = Date.parse(appointment.startsAt);
   const onTime = [wall - day, start].some((time) => start + offsetAt(time) === wall); // the first offset applies to a nonexistent local time
+  const skipped = occurrencesUntil(repeat, start).map((each) => `EXDATE;TZID=${repeat.timeZone}:${localStamp(each.wall)}`);
   return [
     ...zoneOf(repeat.timeZone, offsetAt, Math.floor(wall / day - 2) * day),
-    ...eventOf(appointment, [`DTSTART;${regular}`, "DURATION:PT1H", `RRULE:${ruleOf(repeat)}`, ...februaries(repeat, wall)], now),
+    ...eventOf(appointment, [`DTSTART;${regular}`, "DURATION:PT1H", `RRULE:${ruleOf(repeat)}`, ...februaries(repeat, wall), ...skipped], now),
     ...(onTime ? [] : eventOf(appointment, [`RECURRENCE-ID;${regular}`, ...moved], now)),
   ];
 }

@@ -22,6 +22,7 @@ export type News =
   | { is: "your-turn"; seconds: number }
   | { is: "your-turn-ends" }
   | { is: "pin-proposed"; name: string } // told to those who can approve
+  | { is: "link-revoked-by-ban" }
   | { is: "link-revoked"; link: LinkKind; name: string } // its creator is no longer a host or co-host; name is "" if unknown
   | { is: "started" }
   | { is: "locked" }
@@ -75,13 +76,22 @@ export function newsOf(before: View, after: View, change: Change | null, me: str
     for (const [id, pin] of Object.entries(after.pins)) {
       if (!pin.approved && pin.user !== me && !before.pins[id]) news.push({ is: "pin-proposed", name: pin.name });
     }
-    for (const link of Object.keys(after.revoked ?? {}) as LinkKind[]) {
-      const { user, name = "", at } = after.revoked![link]!;
-      // A new co-host also receives the older entries.
-      if (moderates(was) && user !== me && at !== before.revoked?.[link]?.at) news.push({ is: "link-revoked", link, name });
-    }
+    if (moderates(was)) news.push(...ofLinks(before, after, me)); // a new co-host also receives the older entries
   }
   return news;
+}
+
+/** ofLinks reports the links that have just ended. */
+function ofLinks(before: View, after: View, me: string | undefined): News[] {
+  const news: News[] = [];
+  let banned = false;
+  for (const link of Object.keys(after.revoked ?? {}) as LinkKind[]) {
+    const { user, name = "", at, ban } = after.revoked![link]!;
+    if (at === before.revoked?.[link]?.at) continue;
+    if (ban) banned ||= !Object.values(before.revoked ?? {}).some((other) => other.at === at); // one ban can end two links
+    else if (user !== me) news.push({ is: "link-revoked", link, name });
+  }
+  return banned ? [...news, { is: "link-revoked-by-ban" }] : news;
 }
 
 /** reasonOf is why that was done to somebody, where the change says so: nobody else, hosts aside, is told. */

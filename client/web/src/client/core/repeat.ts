@@ -1,4 +1,4 @@
-import type { RepeatRule } from "./view.ts";
+import type { Repeat, RepeatRule } from "./view.ts";
 
 export const repeatRules: readonly RepeatRule[] = ["daily", "weekly", "biweekly", "monthly"];
 
@@ -24,6 +24,28 @@ export function utcOffsets(timeZone: string): (time: number) => number {
   };
 }
 
+/** An occurrence of a series. wall is its local time, counted as if that were UTC. */
+export interface Occurrence {
+  wall: number;
+  start: number;
+}
+
+/** occurrencesUntil lists the regular occurrences after the current one that start no later than end. */
+export function occurrencesUntil({ rule, timeZone, localTime, day: date = 1 }: Repeat, end: number): Occurrence[] {
+  const offsetAt = utcOffsets(timeZone);
+  const first = new Date(`${localTime}Z`);
+  const found: Occurrence[] = [];
+  for (let n = 1; ; n++) {
+    const inMonth = (months: number, of: number) => Date.UTC(first.getUTCFullYear(), first.getUTCMonth() + months, of) + (+first % day);
+    const wall = rule === "monthly" ? Math.min(inMonth(n, date), inMonth(n + 1, 0)) : +first + n * day * { daily: 1, weekly: 7, biweekly: 14 }[rule];
+    // As on the nodes, a repeated local time means its first occurrence, and a nonexistent one has the earlier offset.
+    const [before, after] = [offsetAt(wall - day), offsetAt(wall + day)];
+    const start = wall - (offsetAt(wall - before) !== before && offsetAt(wall - after) === after ? after : before);
+    if (!(start <= end)) return found;
+    found.push({ wall, start });
+  }
+}
+
 /** A change of a time zone's offset from UTC. */
 export interface Transition {
   at: number;
@@ -32,7 +54,8 @@ export interface Transition {
 }
 
 const minute = 60_000;
-const week = 7 * 24 * 60 * minute;
+const day = 24 * 60 * minute;
+const week = 7 * day;
 
 /** transitions lists the offset changes between two instants, which must be whole minutes. It assumes at most one change a week. */
 export function transitions(offsetAt: (time: number) => number, start: number, end: number): Transition[] {

@@ -71,7 +71,7 @@ export class RoomApi {
   /** erase deletes what is known of a room that is over, for good. */
   erase = (): Promise<void> => this.#do("DELETE", "");
   start = (): Promise<void> => this.#do("POST", "/start");
-  edit = (change: RoomDetails): Promise<void> => this.#do("PATCH", "", change);
+  edit = (change: RoomDetails & { skipLater?: boolean }): Promise<void> => this.#do("PATCH", "", change);
   /** repeat sets the schedule of a recurring room, or stops the series. */
   repeat = (repeat: RoomDetails["repeat"]): Promise<void> => this.#do(repeat ? "PUT" : "DELETE", "/repeat", repeat);
   /** recordSeries sets whether later occurrences are recorded. */

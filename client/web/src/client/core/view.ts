@@ -153,9 +153,10 @@ export interface View {
   rotation?: Rotation;
   refreshed?: { at: string; joined: number };
   visibility?: Visibility;
-  admission?: { signedIn: boolean; members: string[]; link: string }; // of a private room, for its host and co-hosts; link is the hash of the key
+  wasPublic?: boolean; // the unlisted room has been listed
+  admission?: { signedIn: boolean; members: string[]; link: string; retired?: boolean }; // of a private room, for its host and co-hosts; link is the hash of the key
   speakerLink?: { by: string; at: string } | null;
-  revoked?: Partial<Record<LinkKind, { user: string; name?: string; at: string }>>; // links whose creator lost their role, until they are replaced; only for the host and co-hosts
+  revoked?: Partial<Record<LinkKind, { user: string; name?: string; at: string; ban?: boolean }>>; // ended by a ban or with their creator's role; for moderators
   exempted?: string[]; // listeners who will have no loudness ceiling on stage
   invitations: Record<string, { by: string; at: string }>;
   pins: Record<string, Pin>;
@@ -176,7 +177,7 @@ export interface View {
   audience?: Heads[]; // for the host, once the room is over
   recording?: {
     on: boolean; since: string; agreed: string[]; cut?: boolean; access?: "public" | "private"; owner?: string; ownerName?: string;
-    suspended?: boolean; title?: string; description?: string; cuts?: Array<{ from: string; until: string }>;
+    shared?: boolean; suspended?: boolean; title?: string; description?: string; cuts?: Array<{ from: string; until: string }>;
   }; // not there: it was never recorded
 }
 

@@ -53,6 +53,15 @@ export function Admission({ session, view, invitation }: { session: Session; vie
   const { door } = useStore(useApp().state);
   const [busy, run] = useBusy();
   const { admission } = view;
+  const create = async () => {
+    const key = freshKey();
+    await session.api.admit({ key });
+    keepInvitation(view.id, key);
+    if (view.series && view.state !== "ended") keepInvitation(view.series, key);
+  };
+  // Only the host's page replaces the link after a ban, because a second new link would revoke the first.
+  const replaces = view.revoked?.invitationLink?.ban && admission?.retired && view.host === session.me && view.state !== "ended";
+  useEffect(() => void (replaces && run(create)), [replaces]);
   const check = (label: string, checked: boolean, change: (checked: boolean) => Promise<void>, lead = "") => (
     <label class="check">
       <input type="checkbox" checked={checked} disabled={busy} onChange={({ currentTarget }) => void run(() => change(currentTarget.checked))} />
@@ -64,27 +73,30 @@ export function Admission({ session, view, invitation }: { session: Session; vie
   );
   const list = (listed: boolean) => session.api.admit({ visibility: listed ? "public" : "unlisted" });
   if (!admission) return check(text.admission.listed, view.visibility !== "unlisted", list, text.admission.listedLead);
-  const create = async () => {
-    const key = freshKey();
-    await session.api.admit({ key });
-    keepInvitation(view.id, key);
-    if (view.series) keepInvitation(view.series, key);
-  };
   return (
     <div class="share-link">
       {invitation === "" && <h3>{text.admission.invitation}</h3>}
-      <RevokedNote view={view} link="invitationLink" />
+      {admission.retired ? <p class="fine">{text.admission.retired}</p> : <RevokedNote view={view} link="invitationLink" />}
       <p class="soft fine">{invitation !== "" ? text.admission.invitationLead : admission.link !== "" ? text.admission.elsewhere : text.admission.none}</p>
-      {view.repeat && <p class="soft fine">{text.admission.series}</p>}
+      {view.series && (
+        <p class="soft fine">
+          {view.repeat && text.admission.series} {text.admission.seriesRevoked}
+        </p>
+      )}
       <div class="actions start">
         {invitation === "" && (
           <button type="button" class="plain" disabled={busy} onClick={() => void run(create)}>
             {text.admission.create}
           </button>
         )}
-        {admission.link !== "" && (
+        {(admission.link !== "" || admission.retired) && (
           <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.admit({ key: "" }))}>
             {text.admission.revoke}
+          </button>
+        )}
+        {view.state === "ended" && view.speakerLink && (
+          <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.closeLink())}>
+            {text.share.takeBack}
           </button>
         )}
       </div>

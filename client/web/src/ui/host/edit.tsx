@@ -6,9 +6,9 @@ import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { Dialog, Footer } from "../shared/dialog.tsx";
-import { useBusy } from "../shared/hooks.ts";
+import { useApp, useBusy } from "../shared/hooks.ts";
 import { changesOf, DetailsFields, draftOf } from "./details.tsx";
-import { localTime, StartField } from "./schedule.tsx";
+import { localTime, SkipField, skippedBy, StartField } from "./schedule.tsx";
 
 /** EditSheet changes the room's details, and the start time of a scheduled room. */
 export function EditSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
@@ -23,11 +23,12 @@ export function EditSheet({ session, view, close }: { session: Session; view: Vi
   const scopes = change.title === undefined ? [] : titleScopes(view, session.me);
   const scope = scopes.find((each) => each === chosen) ?? scopes[0];
   if (scope && scope !== "series") change.titleScope = scope;
+  const skipped = skippedBy(view, at, useApp().clock.now);
   const submit = (event: Event) => {
     event.preventDefault();
     if (scheduled && at !== planned) change.startsAt = new Date(at).toISOString();
     if (Object.keys(change).length === 0) return close();
-    void run(() => session.api.edit(change)).then((done) => done && close());
+    void run(() => session.api.edit(skipped.length > 0 ? { ...change, skipLater: true } : change)).then((done) => done && close());
   };
   const labels = { chapter: text.schedule.newChapter, room: view.repeat ? text.schedule.onlyThis : text.schedule.wholeRoom, series: text.schedule.allLater };
   const scopeField = scope && (
@@ -45,6 +46,7 @@ export function EditSheet({ session, view, close }: { session: Session; view: Vi
     <Dialog title={text.host.edit} close={close}>
       <form id="edit-form" class="form" onSubmit={submit}>
         {scheduled && <StartField value={at} change={setAt} />}
+        <SkipField starts={skipped} />
         <DetailsFields draft={draft} change={setDraft} belowTitle={scopeField} open />
         <Footer>
           <button type="button" class="plain" onClick={close}>

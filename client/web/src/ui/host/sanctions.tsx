@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { isGuest } from "../../client/core/api.ts";
+import { isPrivate } from "../../client/core/place.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import type { Chosen } from "../room/person.tsx";
@@ -54,7 +55,7 @@ export function Removal({ session, person, close, bans }: Props & { bans: boolea
           <span>{text.person.ban}</span>
         </label>
       )}
-      {ban && isGuest(person.user) && <p class="soft fine">{text.person.banGuests}</p>}
+      {ban && isGuest(person.user) && !isPrivate(session.shown.value.view?.id ?? "") && <p class="soft fine">{text.person.banGuests}</p>}
       {ban && lastingRole(session) === "host" && (
         <label class="check">
           <input type="checkbox" checked={everywhere} onChange={(event) => setEverywhere(event.currentTarget.checked)} />

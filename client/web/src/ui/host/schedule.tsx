@@ -1,9 +1,9 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { repeatRules } from "../../client/core/repeat.ts";
+import { occurrencesUntil, repeatRules } from "../../client/core/repeat.ts";
 import type { RepeatRule, View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
-import { locale, text } from "../../text/text.ts";
+import { day, list, locale, text } from "../../text/text.ts";
 import type { StatusProps } from "../room/status.tsx";
 import { CalendarLink } from "../shared/calendar.tsx";
 import { Dialog, Footer } from "../shared/dialog.tsx";
@@ -68,6 +68,28 @@ export function RepeatField(props: { value: RepeatRule | ""; change: (value: Rep
   );
 }
 
+/** skippedBy returns the start times of the later rooms that a series loses if its room moves to the value of a StartField. */
+export function skippedBy({ repeat, startsAt }: View, at: string, now: number): number[] {
+  if (!repeat) return [];
+  const starts = occurrencesUntil(repeat, Math.min(Date.parse(at), now + leadMaxMs)).map(({ start }) => start);
+  return starts.filter((start) => start > Math.max(now, Date.parse(startsAt ?? "")));
+}
+
+/** SkipField names the rooms that a move would skip. Its form cannot be submitted until the host has agreed. */
+export function SkipField({ starts }: { starts: number[] }): JSX.Element | null {
+  if (starts.length === 0) return null;
+  const days = starts.map((start) => day(new Date(start).toISOString()));
+  return (
+    <label key={starts.length} class="check">
+      <input type="checkbox" name="skip-later" required />
+      <span>
+        {text.schedule.skipLater}
+        <small class="soft">{days.length > 3 ? `${days[0]} – ${days.at(-1)}` : list(days)}</small>
+      </span>
+    </label>
+  );
+}
+
 /** ScheduleSheet moves a scheduled room, and starts, changes or stops its series. */
 export function ScheduleSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
   const { repeat } = view;
@@ -78,9 +100,11 @@ export function ScheduleSheet({ session, view, close }: { session: Session; view
   const [busy, run] = useBusy();
   const timeZone = repeat?.timeZone ?? ownTimeZone();
   const owns = !repeat || repeat.host === session.me;
+  const skipped = skippedBy(view, at, useApp().clock.now);
+  const restarts = rule !== (repeat?.rule ?? "") || all; // the earlier schedule ends anyway
   const save = async () => {
-    if (at !== planned) await session.api.edit({ startsAt: new Date(at).toISOString() });
-    if (rule !== (repeat?.rule ?? "") || all) await session.api.repeat(rule === "" ? undefined : { rule, timeZone });
+    if (at !== planned) await session.api.edit({ startsAt: new Date(at).toISOString(), ...(skipped.length > 0 && { skipLater: true }) });
+    if (restarts) await session.api.repeat(rule === "" ? undefined : { rule, timeZone });
     close();
   };
   const submit = (event: Event) => {
@@ -103,6 +127,7 @@ export function ScheduleSheet({ session, view, close }: { session: Session; view
             ))}
           </fieldset>
         )}
+        {!restarts && <SkipField starts={skipped} />}
         {repeat && rule === "" && <p class="soft">{text.schedule.last}</p>}
         <Footer>
           <button type="button" class="plain" onClick={close}>

@@ -135,6 +135,7 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
       {asking && (
         <Dialog title={asking === "public" ? text.replay.publishTitle : text.replay.linkTitle} close={() => setAsking(null)}>
           {asking === "public" && <p>{unlisted ? text.replay.unlisted : text.replay.publishLead}</p>}
+          {asking === "link" && (view.visibility === "public" || view.wasPublic) && <p>{text.replay.linkLead}</p>}
           {asking === "public" && <Keeping session={session} recorded={recorded} />}
           {review}
           <Footer>

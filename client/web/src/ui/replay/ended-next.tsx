@@ -1,14 +1,20 @@
 // The parts of an ended room's screen that load on demand: the host's further rooms, and the attendance report.
 import type { JSX } from "preact";
+import { useState } from "preact/hooks";
 import type { View } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
 import "../../style/ended.css";
+import { text } from "../../text/text.ts";
 import { Avatar } from "../shared/avatar.tsx";
 import { FollowButton } from "../shared/follow.tsx";
+import { useLater } from "../shared/hooks.ts";
 import { HostLink } from "../shared/host-link.tsx";
+import { Share } from "../shared/icons.tsx";
+import { invites } from "../shared/ownership.ts";
 
 export { AttendanceDownload } from "./attendance.tsx";
 export { EndedQuestions } from "../questions/entry.tsx";
-export { ScheduleNext } from "./schedule-next.tsx";
+export { NextRoom, ScheduleNext } from "./schedule-next.tsx";
 
 export const hostName = (view: View): string => view.participants[view.host]?.name || view.host;
 
@@ -23,5 +29,21 @@ export function EndedHost({ view }: { view: View }): JSX.Element {
       </HostLink>
       <FollowButton host={view.host} name={name} />
     </div>
+  );
+}
+
+/** EndedShare lets the host of an ended private room change its invitation, where no replay offers that. */
+export function EndedShare({ session, view }: { session: Session; view: View }): JSX.Element | null {
+  const [open, setOpen] = useState(false);
+  const sheet = useLater(open, () => import("../room/share.tsx"));
+  if (!invites(view)) return null;
+  return (
+    <>
+      <button type="button" class="plain" onClick={() => setOpen(true)}>
+        <Share />
+        {text.room.share}
+      </button>
+      {open && sheet && <sheet.ShareSheet session={session} view={view} close={() => setOpen(false)} />}
+    </>
   );
 }

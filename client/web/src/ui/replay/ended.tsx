@@ -5,7 +5,7 @@ import type { Session } from "../../client/room/session.ts";
 import { text, when } from "../../text/text.ts";
 import { Farewell } from "../shared/farewell.tsx";
 import { useLater } from "../shared/hooks.ts";
-import { ownerOf } from "../shared/ownership.ts";
+import { invites, ownerOf } from "../shared/ownership.ts";
 
 /** Ended is the screen of an ended room. If the user may play its recording, it is the replay page. The host also sees a summary and can erase the room. */
 export function Ended({ session, view }: { session: Session; view: View }): JSX.Element {
@@ -18,8 +18,8 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   const playable = recording && !deleted && (recording.access !== "private" || owns);
   const offered = useEver(playable === true);
   const speaks = useEver(recording?.agreed.includes(session.me ?? "") === true) && !deleted; // Voice also confirms a withdrawal
-  const exists = recording !== undefined;
-  useEffect(() => (exists ? session.followEnded() : undefined), [session, exists]);
+  const changes = recording !== undefined || invites(view);
+  useEffect(() => (changes ? session.followEnded() : undefined), [session, changes]);
   const replay = useLater(playable === true, () => import("./replay.tsx"));
   const summary = useLater(ownerOf(view) === session.me, () => import("./summary.tsx"));
   const next = useLater(false, () => import("./ended-next.tsx"));
@@ -27,6 +27,8 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
     <>
       {next && !playable && <next.EndedHost view={view} />}
       {next && !playable && <next.ScheduleNext view={view} />}
+      {next && !playable && <next.EndedShare session={session} view={view} />}
+      {recording && !playable && !offered && !deleted && <p class="soft">{text.recording.notShared}</p>}
       {ownerOf(view) === session.me && !view.cancelled && summary && <summary.RoomSummary session={session} view={view} />}
       {next && <next.AttendanceDownload session={session} view={view} />}
       {next && <next.EndedQuestions session={session} view={view} />}
@@ -64,4 +66,10 @@ function useEver(condition: boolean): boolean {
 export function Voice(props: { session: Session; room: string }): JSX.Element | null {
   const part = useLater(true, () => import("../room/withdraw.tsx"));
   return part && <part.WithdrawAfter {...props} />;
+}
+
+/** Successor loads the link from an erased room to the next room of its series. */
+export function Successor({ room }: { room: string }): JSX.Element | null {
+  const part = useLater(true, () => import("./ended-next.tsx"));
+  return part && <part.NextRoom room={room} />;
 }

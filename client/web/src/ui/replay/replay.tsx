@@ -11,9 +11,10 @@ import "../../style/replay.css";
 import { length } from "../../text/duration.ts";
 import { bothNames } from "../../text/language-name.ts";
 import { day, span, text } from "../../text/text.ts";
+import { Admission, useInvitation } from "../host/admission.tsx";
 import { About } from "../shared/about.tsx";
 import { formats, useFile } from "./files.ts";
-import { EndedHost, hostName, ScheduleNext } from "./ended-next.tsx";
+import { EndedHost, EndedShare, hostName, ScheduleNext } from "./ended-next.tsx";
 import { useApp, useBusy, useCopy, useLater, useStore } from "../shared/hooks.ts";
 import { Back, Share, Sliders } from "../shared/icons.tsx";
 import { Legal } from "../shared/legal.tsx";
@@ -26,7 +27,7 @@ import { Chapters, Links, ReplayStage, Turns } from "./parts.tsx";
 import { ReplayPlayer } from "./controls.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
 import { TranscriptPanel } from "./transcript.tsx";
-import { ownerOf } from "../shared/ownership.ts";
+import { invites, ownerOf } from "../shared/ownership.ts";
 import { ReportButton } from "../room/report.tsx";
 import { Withdraw } from "../room/withdraw.tsx";
 import { DeleteSheet, type Deletion } from "./delete.tsx";
@@ -84,6 +85,7 @@ export function Replay({ session, view, owns, speaks, deleted, children }: Props
           <Unavailable failure={failure} editor={owns && cut ? editor : null} retry={retry}>
             {owns && failure === "none" && <Cuts view={view} editor={editor} recorded={null} />}
             {buttons}
+            {failure !== null && <EndedShare session={session} view={view} />}
           </Unavailable>
         )}
         <div class="replay-more">
@@ -212,7 +214,8 @@ function Recording({ session, view, recorded, original, language, edition, edito
   useCountPlay(session, playback.element);
   const { title } = detailsOf(view);
   useLockScreen(playback, title, hostName(view), linkOf(location.origin, view.id));
-  const link = (query: string) => linkOf(origin, view.id) + query + (query && language && `&lang=${language}`);
+  const invitation = useInvitation(view);
+  const link = (query: string) => linkOf(origin, view.id) + query + (query && language && `&lang=${language}`) + invitation.replace(/^[^#]*/, "");
   const approvedPins = () => pinsOf(view).filter(({ approved }) => approved);
   const pins = useMemo(() => placed(recorded, approvedPins()), [recorded, view]);
   const unplayable = formats.length === 0 || (formats[0] === "mp3" && playback.failed); // the node may be unable to make MP3 files
@@ -268,7 +271,9 @@ function Recording({ session, view, recorded, original, language, edition, edito
           mp3={mp3()}
           choosePassage={unplayable || recorded.duration <= trimMin ? null : () => open("passage")}
           close={() => open(null)}
-        />
+        >
+          {invites(view) && <Admission session={session} view={view} invitation={invitation} />}
+        </ShareSheet>
       )}
     </>
   );

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { Problem } from "../../client/core/problem.ts";
 import type { NextOccurrence } from "../../client/core/room-api.ts";
 import type { View } from "../../client/core/view.ts";
 import { keepInvitation, loadInvitation } from "../../client/room/invitations.ts";
@@ -14,21 +15,21 @@ const retryMinMs = 500;
 const retryMaxMs = 30_000;
 
 /** useNextOccurrence returns the current occurrence of an ended room's series, or null until the node has responded. */
-function useNextOccurrence(view: View): NextOccurrence | null {
+function useNextOccurrence(room: string, recurring: boolean): NextOccurrence | null {
   const app = useApp();
-  const [found, setFound] = useState<NextOccurrence | null>(view.series ? null : { pending: false });
+  const [found, setFound] = useState<NextOccurrence | null>(recurring ? null : { pending: false });
   useEffect(() => {
-    if (!view.series) return;
+    if (!recurring) return;
     let mounted = true;
     let timer: ReturnType<typeof setTimeout> | undefined;
     const load = async (pause: number) => {
       const result = await app.api
-        .of(view.id)
+        .of(room)
         .next()
-        .catch(() => null);
+        .catch((error: unknown): NextOccurrence | null => (error instanceof Problem && [401, 403, 404].includes(error.status) ? { pending: false } : null));
       if (!mounted) return;
       // All occurrences of a private room accept the same invitation key.
-      const key = loadInvitation(view.id);
+      const key = loadInvitation(room);
       if (result?.next && key !== "" && loadInvitation(result.next.id) === "") keepInvitation(result.next.id, key);
       setFound(result);
       if (!result || result.pending) timer = setTimeout(() => void load(Math.min(2 * pause, retryMaxMs)), pause * (1 + Math.random()));
@@ -38,34 +39,43 @@ function useNextOccurrence(view: View): NextOccurrence | null {
       mounted = false;
       clearTimeout(timer);
     };
-  }, [view.id, view.series]);
+  }, [room, recurring]);
   return found;
+}
+
+function NextLink({ next }: { next: NonNullable<NextOccurrence["next"]> }): JSX.Element {
+  const app = useApp();
+  const { id, state, startsAt } = next;
+  const key = loadInvitation(id); // for a new tab or a copied link
+  const go = (event: MouseEvent) => {
+    if (event.ctrlKey || event.metaKey || event.shiftKey) return;
+    event.preventDefault();
+    app.go(`/r/${id}`);
+  };
+  return (
+    <a class="next-occurrence" href={`/r/${id}${key && `#key=${key}`}`} onClick={go}>
+      <Calendar />
+      <span>
+        <strong>{text.schedule.next}</strong>
+        {state === "live" ? text.schedule.liveNow : when(startsAt, app.clock.now)}
+      </span>
+    </a>
+  );
+}
+
+/** NextRoom links a room that may have been erased to the current occurrence of its series, if there is one. */
+export function NextRoom({ room }: { room: string }): JSX.Element | null {
+  const next = useNextOccurrence(room, true)?.next;
+  return next ? <NextLink next={next} /> : null;
 }
 
 /** ScheduleNext links an ended room to the next occurrence of its series. If there is none, the host can schedule a similar room. */
 export function ScheduleNext({ view }: { view: View }): JSX.Element | null {
   const app = useApp();
   const { identity } = useStore(app.state);
-  const found = useNextOccurrence(view);
+  const found = useNextOccurrence(view.id, view.series !== undefined);
   const [creating, setCreating] = useState(false);
-  if (found?.next) {
-    const { id, state, startsAt } = found.next;
-    const key = loadInvitation(id); // for a new tab or a copied link
-    const go = (event: MouseEvent) => {
-      if (event.ctrlKey || event.metaKey || event.shiftKey) return;
-      event.preventDefault();
-      app.go(`/r/${id}`);
-    };
-    return (
-      <a class="next-occurrence" href={`/r/${id}${key && `#key=${key}`}`} onClick={go}>
-        <Calendar />
-        <span>
-          <strong>{text.schedule.next}</strong>
-          {state === "live" ? text.schedule.liveNow : when(startsAt, app.clock.now)}
-        </span>
-      </a>
-    );
-  }
+  if (found?.next) return <NextLink next={found.next} />;
   if (found?.pending) return <p class="soft">{text.schedule.pending}</p>;
   if (!found || identity?.user !== view.host) return null;
   return (

@@ -1,4 +1,4 @@
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import { useCopy } from "../shared/hooks.ts";
@@ -14,10 +14,11 @@ interface Props {
   mp3: string | null;
   choosePassage: (() => void) | null; // null if no passage can be chosen
   close: () => void;
+  children: ComponentChildren; // the invitation of a private room
 }
 
 /** ShareSheet offers a replay's links and downloads. */
-export function ShareSheet({ title, url, moment, opus, mp3, choosePassage, close }: Props): JSX.Element {
+export function ShareSheet({ title, url, moment, opus, mp3, choosePassage, close, children }: Props): JSX.Element {
   const copy = useCopy();
   const send = () => void navigator.share({ title, url }).then(close, () => undefined); // the user may cancel
   return (
@@ -32,6 +33,7 @@ export function ShareSheet({ title, url, moment, opus, mp3, choosePassage, close
         <DownloadLink url={mp3} format="MP3" />
         <DownloadLink url={opus} format="Opus" />
       </div>
+      {children}
     </Dialog>
   );
 }

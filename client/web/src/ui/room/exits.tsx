@@ -52,11 +52,12 @@ export function EndSheet({ session, view, open }: StatusProps): JSX.Element {
   const close = () => open(null);
   if (sending) return <Handoff session={session} room={view.id} close={close} />;
   const { recording, locked, visibility } = view;
-  const sharesRecording = recording && !recording.access && (recording.owner ?? view.host) === session.me && !locked && visibility !== "private";
+  const undecided = recording && !recording.access && (recording.owner ?? view.host) === session.me && visibility !== "private";
+  const withheld = locked || ((view.wasPublic === true || visibility !== "unlisted") && !recording?.shared);
   return (
     <Dialog title={text.room.endTitle} close={close}>
       <p>{text.room.endLead}</p>
-      {sharesRecording && <p class="soft">{text.recording.afterEnd}</p>}
+      {undecided && <p class="soft">{withheld ? text.recording.afterEndPrivate : text.recording.afterEnd}</p>}
       <button type="button" class="plain" onClick={() => setSending(true)}>
         {text.handoff.send}
       </button>

@@ -16,7 +16,7 @@ import { list, text, when } from "../../text/text.ts";
 import { About } from "../shared/about.tsx";
 import { Crowd } from "./crowd.tsx";
 import { Captions, Dock } from "./dock.tsx";
-import { Ended, Voice } from "../replay/ended.tsx";
+import { Ended, Successor, Voice } from "../replay/ended.tsx";
 import { Farewell } from "../shared/farewell.tsx";
 import { prefetching, useApp, useLater, useMedia, useNow, useStore, useTitle } from "../shared/hooks.ts";
 import { HostLink, useHostPage } from "../shared/host-link.tsx";
@@ -76,9 +76,9 @@ export function Room({ room }: { room: string }): JSX.Element {
   useLockScreen(session, room);
   useEffect(() => attachWakeLock(session), [session]);
 
-  if (gone === "unknown" && isPrivate(room)) return <NoAccess />;
+  if (gone === "unknown" && isPrivate(room)) return <NoAccess room={room} />;
   if (gone === "unknown") return <Farewell title={text.gone.unknown} lead={`${text.gone.unknownLead} ${text.refused.link({ room })}`} />;
-  if (gone === "erased") return <Farewell title={text.gone.erased} lead={`${text.gone.erasedLead} ${text.report.remains}`} />;
+  if (gone === "erased") return <Farewell title={text.gone.erased} lead={`${text.gone.erasedLead} ${text.report.remains}`} below={<Successor room={room} />} />;
   // A banned user may be unable to read the room, and so to learn whether they are in its recording.
   const voice = identity && (view ? view.recording?.agreed.includes(identity.user) : door?.record) && <Voice session={session} room={room} />;
   if (gone === "banned" && meshBan) return <MeshBan ban={meshBan} voice={voice} />;
@@ -128,11 +128,11 @@ function MeshBan({ ban, voice }: { ban: Ban; voice: ComponentChildren }): JSX.El
 }
 
 /** NoAccess is shown for a private room that does not admit the user, or does not exist. The node does not say which. */
-function NoAccess(): JSX.Element {
+function NoAccess({ room }: { room: string }): JSX.Element {
   const app = useApp();
   const { door } = useStore(app.state);
   return (
-    <Farewell title={text.admission.unavailable} lead={text.admission.unavailableLead}>
+    <Farewell title={text.admission.unavailable} lead={text.admission.unavailableLead} below={<Successor room={room} />}>
       {door?.signIn && (
         <button type="button" class="primary" onClick={() => location.assign(app.signIn)}>
           {text.name.signIn}

@@ -8,3 +8,6 @@ export const ownerOf = (view: View): string => view.standIn?.for ?? view.host;
 export function lastingRole({ role, shown }: Session): Role {
   return role === "host" ? (shown.value.view?.standIn?.role ?? role) : role;
 }
+
+/** invites reports whether the user manages the invitations of a private room. Only its host and co-hosts receive its admission. */
+export const invites = (view: View): boolean => view.admission !== undefined;
