@@ -51,7 +51,49 @@ func TestCheckFiles(t *testing.T) {
 	}
 }
 
-func must(t *testing.T, err error) {
+// FuzzCheckFiles checks that no content of a file that the configuration names makes a reload panic.
+func FuzzCheckFiles(f *testing.F) {
+	dir := f.TempDir()
+	in := func(name string) string { return filepath.Join(dir, name) }
+	a, err := pki.CreateAuthority(dir, "test", time.Now())
+	must(f, err)
+	_, err = a.CreateNode(dir, pki.NodeRequest{ID: "a", Region: "eu"}, time.Now())
+	must(f, err)
+	_, err = a.CreateIssuer(dir, "eu", time.Hour, time.Now())
+	must(f, err)
+	_, err = pki.CreateSigningKey(in("token.key"), in("token.pub"))
+	must(f, err)
+	files := func(c *config.Config) []*string {
+		return []*string{
+			&c.TLS.CA, &c.TLS.Cert, &c.TLS.Key, &c.TLS.Region, &c.HTTP.Cert, &c.HTTP.Key, &c.Tokens.SigningKey, &c.Tokens.Verify[0], &c.Autoscale.Issuers[0],
+			&c.Gossip.KeyFile, &c.GeoIP.File, &c.Branding.Logo,
+		}
+	}
+	valid := func() (c config.Config) {
+		c.ID, c.Region, c.Data, c.Tokens.Verify, c.Autoscale.Issuers = "a", "eu", dir, []string{""}, []string{""}
+		for i, name := range []string{"ca.crt", "a.crt", "a.key", "a.region", "a.crt", "a.key", "token.key", "token.pub", "eu.issuer"} {
+			*files(&c)[i] = in(name)
+		}
+		return c
+	}
+	seeds := valid()
+	for i, name := range files(&seeds) {
+		content, _ := os.ReadFile(*name) // the last keys have no file
+		f.Add(uint(i), content)
+	}
+	f.Fuzz(func(t *testing.T, which uint, content []byte) {
+		must(t, os.WriteFile(in("fuzzed"), content, 0o600))
+		c := valid()
+		*files(&c)[which%uint(len(files(&c)))] = in("fuzzed")
+		for _, p := range CheckFiles(c) {
+			if p.Key == "" || p.Text == "" {
+				t.Errorf("the problem %+v has no key or no text", p)
+			}
+		}
+	})
+}
+
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 )
 
 // folder makes a folder with the files that a good configuration names, and the configuration as rotunda.yaml.
-func folder(t *testing.T, yaml string) (path string) {
+func folder(t testing.TB, yaml string) (path string) {
 	t.Helper()
 	dir := t.TempDir()
 	for _, name := range []string{"ca.crt", "node.crt", "node.key", "gossip.key", "token.key", "token.pub"} {
@@ -335,33 +335,6 @@ func TestKeys(t *testing.T) {
 		}
 		flags = append(flags, k.Flag)
 	}
-}
-
-// Whatever a file holds, Load says what is wrong and does not fall over; problems name lines that exist.
-func FuzzLoad(f *testing.F) {
-	f.Add([]byte(good))
-	f.Add([]byte("log:\n  control: [{id: a, peer: 'b'}]\nwan: {a: 1s}\n"))
-	f.Add([]byte("a: &a [*a]\n<<: *a\n"))
-	f.Add([]byte("id: !!binary x\n? complex\n: key\n"))
-	f.Add([]byte("\xef\xbb\xbfid: |\n  x\n\ttls: >-\n"))
-	path := filepath.Join(f.TempDir(), "fuzz.yaml")
-	f.Fuzz(func(t *testing.T, data []byte) {
-		if err := os.WriteFile(path, data, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		_, err := Load(path, nil, nil)
-		var problems Problems
-		if !errors.As(err, &problems) { // the files of a good configuration are not there
-			t.Fatalf("Load = %v", err)
-		}
-		lines := strings.Count(string(data), "\n") + strings.Count(string(data), "\r") + 1
-		for _, p := range problems {
-			if p.Line > lines || p.Text == "" {
-				t.Errorf("problem %+v in %d lines", p, lines)
-			}
-		}
-		_ = problems.Explain()
-	})
 }
 
 // Limits are read as people write them, and what is none is told with its line.

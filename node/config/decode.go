@@ -11,6 +11,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
+	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
 
@@ -19,6 +20,9 @@ import (
 
 // entriesMax bounds the entries of one list or map.
 const entriesMax = 256
+
+// tokensMax bounds the tokens of a text, because the parser's memory use grows with the square of their nesting depth.
+const tokensMax = 10_000
 
 // YAML is c as a configuration file, without what is not set.
 func (c Config) YAML() ([]byte, error) { return yaml.MarshalWithOptions(c, yaml.OmitZero()) }
@@ -57,22 +61,59 @@ type syntaxProblem struct {
 	text  string
 }
 
-// parse returns the one document in data, nil when that is empty.
-func parse(data []byte) (ast.Node, *syntaxProblem) {
-	file, err := parser.ParseBytes(data, 0, parser.AllowDuplicateMapKey())
-	if err != nil {
+// parse returns the one document in data that has content, or nil if there is none. It ignores directives and empty documents, which
+// templates and concatenated files leave behind.
+func parse(data []byte) (root ast.Node, problem *syntaxProblem) {
+	defer func() {
+		if recover() != nil { // the parser is a library, and no file may end a running node
+			root, problem = nil, &syntaxProblem{nil, "not YAML"}
+		}
+	}()
+	tokens := lexer.Tokenize(string(data))
+	if len(tokens) > tokensMax {
+		return nil, &syntaxProblem{nil, fmt.Sprintf("too large: more than %d keys, values and punctuation marks", tokensMax)}
+	}
+	for _, document := range documents(tokens) {
+		file, err := parser.Parse(document, 0, parser.AllowDuplicateMapKey())
 		if bad, ok := errors.AsType[*yaml.SyntaxError](err); ok {
 			return nil, &syntaxProblem{bad.Token, bad.Message}
+		} else if err != nil {
+			return nil, &syntaxProblem{nil, "not YAML"}
 		}
-		return nil, &syntaxProblem{nil, "not YAML"}
+		for _, d := range file.Docs {
+			if d.Body == nil {
+				continue
+			}
+			if root != nil {
+				return nil, &syntaxProblem{document[0], "more than one document: remove the line --- or ... above this one"}
+			}
+			root = d.Body
+		}
 	}
-	if len(file.Docs) > 1 {
-		return nil, &syntaxProblem{file.Docs[1].GetToken(), "more than one document"}
+	return root, nil
+}
+
+// documents splits tokens at the markers --- and ..., and drops comments and directives. The parser would silently drop everything after two
+// adjacent markers.
+func documents(tokens token.Tokens) (all []token.Tokens) {
+	var current token.Tokens
+	directiveLine := 0
+	for _, t := range tokens {
+		switch {
+		case t.Type == token.DocumentHeaderType || t.Type == token.DocumentEndType:
+			if len(current) > 0 {
+				all, current = append(all, current), nil
+			}
+		case t.Type == token.DirectiveType && len(current) == 0:
+			directiveLine = t.Position.Line
+		case t.Type != token.CommentType && t.Position.Line != directiveLine:
+			current = append(current, t)
+		}
 	}
-	if len(file.Docs) == 0 {
-		return nil, nil
+	if len(current) > 0 {
+		all = append(all, current)
 	}
-	return file.Docs[0].Body, nil
+	return all
 }
 
 // section reads a mapping whose keys are settings or sections of settings.
