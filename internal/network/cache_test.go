@@ -217,9 +217,12 @@ func TestCacheServesTheDefaultResolver(t *testing.T) {
 	m.peer.SetAddress(netip.MustParseAddr("2001:db8::2"))
 	m.restart(m.self)
 	m.ServeDefaultResolver()
+	network.UseResolvConf(t, "search self.example\nsearch rooms.svc.cluster.local Cluster.local.\noptions ndots:5\n")
 	for family, want := range map[string]string{"ip4": "10.0.0.2", "ip6": "2001:db8::2"} {
-		if ips, err := r.LookupIP(t.Context(), family, "Peer.test."); len(ips) != 1 || ips[0].String() != want {
-			t.Errorf("%s: got %v, %v; want %s", family, ips, err, want)
+		for _, name := range []string{"Peer.test.", "peer.test.rooms.svc.cluster.local.", "peer.test.cluster.local."} { // as a pod's resolver asks
+			if ips, err := r.LookupIP(t.Context(), family, name); len(ips) != 1 || ips[0].String() != want {
+				t.Errorf("%s, %s: got %v, %v; want %s", name, family, ips, err, want)
+			}
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -227,7 +230,7 @@ func TestCacheServesTheDefaultResolver(t *testing.T) {
 		defer cancel()
 		_, _, _ = server.ReadFrom(make([]byte, 512))
 	}()
-	if ips, err := r.LookupIP(ctx, "ip4", "self.example."); err == nil || ctx.Err() == nil {
+	if ips, err := r.LookupIP(ctx, "ip4", "peer.test.self.example."); err == nil || ctx.Err() == nil {
 		t.Errorf("an unlisted name resolves to %v, %v without the name server", ips, err)
 	}
 }

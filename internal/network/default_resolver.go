@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"os"
 	"strings"
 	"sync/atomic"
 
@@ -47,8 +48,7 @@ type cachedExchange struct {
 func (e *cachedExchange) Write(b []byte) (int, error) {
 	if e.query.Unpack(b) == nil && len(e.query.Questions) == 1 {
 		q := e.query.Questions[0]
-		absolute := canonical(q.Name.String())
-		for _, name := range []string{strings.TrimSuffix(absolute, "."), absolute} {
+		for _, name := range namesBehind(canonical(q.Name.String()), searchDomains()) {
 			if (q.Type == dnsmessage.TypeA || q.Type == dnsmessage.TypeAAAA) && e.cache.listed(name) {
 				e.name = name
 				return len(b), nil
@@ -56,6 +56,40 @@ func (e *cachedExchange) Write(b []byte) (int, error) {
 		}
 	}
 	return e.UDPConn.Write(b)
+}
+
+// namesBehind returns the host names for which a resolver may query an absolute name. With the option ndots, as in a Kubernetes pod, it
+// appends each search domain before it tries the name itself. The Cache's own lookup follows the same rules, so its answer is valid for all of them.
+func namesBehind(absolute string, domains []string) []string {
+	names := []string{strings.TrimSuffix(absolute, "."), absolute}
+	for _, domain := range domains {
+		if name, ok := strings.CutSuffix(names[0], "."+domain); ok {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// resolvConf is the resolver's configuration file. Tests replace it.
+var resolvConf = "/etc/resolv.conf"
+
+// searchDomains returns the domains that Go's resolver appends, in lower case and without a final dot.
+func searchDomains() (domains []string) {
+	conf, _ := os.ReadFile(resolvConf) // it may be missing
+	for line := range strings.Lines(string(conf)) {
+		if f := strings.Fields(line); len(f) > 1 && (f[0] == "search" || f[0] == "domain") {
+			domains = f[1:] // the last line wins
+		}
+	}
+	if len(domains) == 0 {
+		host, _ := os.Hostname() // without one, there is no domain
+		_, domain, _ := strings.Cut(host, ".")
+		domains = strings.Fields(domain)
+	}
+	for i, domain := range domains {
+		domains[i] = strings.ToLower(strings.TrimSuffix(domain, "."))
+	}
+	return domains
 }
 
 func (e *cachedExchange) Read(b []byte) (int, error) {
