@@ -17,6 +17,7 @@ import (
 	"rotunda/node/admin"
 	"rotunda/node/drain"
 	"rotunda/node/feature"
+	"rotunda/node/internal/candidates"
 	"rotunda/node/membership"
 	"rotunda/node/tlsreload"
 )
@@ -112,7 +113,10 @@ func (n adminNode) Readiness() admin.Readiness {
 	cause, description := n.unready(time.Now())
 	if cause == "" {
 		c := n.condition()
-		return admin.Readiness{Node: n.cfg.ID, Ready: true, Problems: c.Problems, Degraded: c.Degraded, Unhealthy: c.Unhealthy, LosingAudio: c.LosingAudio}
+		return admin.Readiness{
+			Node: n.cfg.ID, Ready: true, Problems: c.Problems, Degraded: c.Degraded, Unhealthy: c.Unhealthy, LosingAudio: c.LosingAudio,
+			Unreachable: n.unreachable(),
+		}
 	}
 	if gossip := n.mesh.GossipProblem(); !strings.Contains(description, gossip) {
 		description += "; " + gossip
@@ -124,11 +128,16 @@ func (n adminNode) Readiness() admin.Readiness {
 	return r
 }
 
+// unreachable reports whether no client has reached the media port, and none seems able to.
+func (n *Node) unreachable() bool {
+	return n.sockets.reach.Unreachable(n.media.Addresses()) != candidates.NoEvidence
+}
+
 // condition returns the fields that both health checks report for a working node.
 func (n *Node) condition() admin.Liveness {
 	problems := n.problems.All()
 	return admin.Liveness{
-		Problems: problems, Degraded: strings.Join(problem.Texts(problems), "; "), Unhealthy: n.verdict.Load().failure != "",
+		Problems: problems, Degraded: strings.Join(problem.Texts(problems), "; "), Unhealthy: n.verdict.Load().failure != "" || n.unreachable(),
 		LosingAudio: n.mesh.LinksLoseAudio() || n.media.Uplink().Losing, // the fault may be elsewhere, so this node stays in service
 	}
 }

@@ -27,7 +27,7 @@ func (n *Node) openJoins(cfg config.Config) {
 		LogTrustStale: n.logTrustStale, ReloadLogTrust: n.reloadLogTrust, ReleaseVote: n.releaseVote, LockTable: n.lockTable,
 		Ready: func() bool {
 			cause, _ := n.unready(time.Now())
-			return (cause == "" || cause == causeNoHTTPS) && n.logAvailable() // the operator may be correcting the ACME settings
+			return (cause == "" || cause == causeNoHTTPS || cause == causeNoMedia) && n.logAvailable() // the operator may be correcting ACME or TURN
 		},
 		Revoke: func(ctx context.Context, id rotunda.NodeID) error {
 			return n.services.Load().people.RevokeNode(ctx, api.AdminUser, id)

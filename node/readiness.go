@@ -11,6 +11,7 @@ import (
 	"rotunda/internal/problem"
 	"rotunda/internal/wait"
 	"rotunda/node/drain"
+	"rotunda/node/internal/candidates"
 )
 
 const (
@@ -84,6 +85,7 @@ const (
 	causeStalled   = "stalled"
 	causeUnhealthy = "unhealthy"
 	causeNoHTTPS   = "no-certificate"
+	causeNoMedia   = "unreachable"
 )
 
 // unready returns why new clients should not be sent to this node, as a cause and as a description for the operator.
@@ -104,6 +106,10 @@ func (n *Node) unready(now time.Time) (cause, description string) {
 	if why := n.certs.NoHTTPS(); why != "" { // the web port still answers the CA's challenge
 		return causeNoHTTPS, why
 	}
+	// Failed sessions alone do not count here, because a stranger could then take a node out of service, and no client would come to disprove it.
+	if offered := n.media.Addresses(); n.sockets.reach.Unreachable(offered) == candidates.Misconfigured {
+		return causeNoMedia, n.sockets.reach.Problem(offered)
+	}
 	// An isolated node without an unmuted speaker reports itself as not ready, but only for a limited time. The other
 	// nodes may be dead or isolated too, and then clients would have no node to go to.
 	if partition := n.monitor.Partition(); partition.Recent(now) && !n.drain.Audible() {
@@ -119,7 +125,7 @@ func (n *Node) unready(now time.Time) (cause, description string) {
 func (n *Node) refusesClients(now time.Time) bool {
 	cause, _ := n.unready(now)
 	slowStart := (cause == causeStarting || cause == causeNoHTTPS) && now.Sub(n.began) >= startGrace
-	return cause == causeOtherLog || cause == causeStalled || slowStart || n.verdict.Load().failure != ""
+	return cause == causeOtherLog || cause == causeStalled || cause == causeNoMedia || slowStart || n.verdict.Load().failure != ""
 }
 
 // verdict is the latest judgment of this node's outcomes.

@@ -33,7 +33,8 @@ type Readiness struct {
 	Ready       bool              `json:"ready"`
 	Reason      string            `json:"reason,omitempty"` // why it is not ready
 	Unhealthy   bool              `json:"unhealthy,omitempty"`
-	Until       *time.Time        `json:"until,omitempty"` // the deadline of its drain
+	Unreachable bool              `json:"unreachable,omitempty"` // no media session has connected, but the node stays in service so that clients keep trying
+	Until       *time.Time        `json:"until,omitempty"`       // the deadline of its drain
 }
 
 // PortAccess holds the credentials of a STUN request that a node's media port answers without a session.

@@ -111,6 +111,35 @@ func (r *Reach) Fault(offered []netip.AddrPort) *dependency.Fault {
 	return f
 }
 
+// Evidence is how sure a node is that no client can reach its media port.
+type Evidence int
+
+// The degrees of Evidence. Once any session has connected, there is none.
+const (
+	NoEvidence Evidence = iota
+	// SessionsFail means that all sessions have failed so far. Any client can cause that on a node that has just started.
+	SessionsFail
+	// Misconfigured means that the node has a public name and offers only private addresses.
+	Misconfigured
+)
+
+// Unreachable returns the evidence that no client can reach the offered addresses.
+func (r *Reach) Unreachable(offered []netip.AddrPort) Evidence {
+	r.mu.Lock()
+	connected, failing := r.outside.connected+r.inside.connected > 0, r.outside.failing() || r.inside.failing()
+	r.mu.Unlock()
+	public := slices.ContainsFunc(offered, func(a netip.AddrPort) bool { return network.IsPublic(a.Addr()) })
+	switch {
+	case connected || r.Fault(offered) == nil:
+		return NoEvidence
+	case !public && !r.relayed && len(*r.named.Load()) > 0:
+		return Misconfigured
+	case failing:
+		return SessionsFail
+	}
+	return NoEvidence
+}
+
 // Problem describes Fault for the node's list of problems. It returns "" if there is none.
 func (r *Reach) Problem(offered []netip.AddrPort) string {
 	if f := r.Fault(offered); f != nil {

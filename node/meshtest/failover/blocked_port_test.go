@@ -1,6 +1,8 @@
 package failover_test
 
 import (
+	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -32,6 +34,25 @@ func TestClientsLeaveANodeWhoseMediaPortIsBlocked(t *testing.T) {
 		const ok, failed = `rotunda_joins_total{result="ok"}`, `rotunda_joins_total{result="failed"}`
 		if eu.Metric(ok) != 0 || eu.Metric(failed) < 2 || us.Metric(ok) != 2 || us.Metric(failed) != 0 {
 			t.Errorf("the blocked node counts %v ok and %v failed, the other %v and %v", eu.Metric(ok), eu.Metric(failed), us.Metric(ok), us.Metric(failed))
+		}
+	})
+}
+
+// A node with a public name offers only a private media address, as a container does without media.advertise.
+func TestANodeWithOnlyPrivateMediaIsNotReady(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.StartWith(t, meshtest.Options{Configure: func(c *config.Config) {
+			if c.Region == "eu-west" {
+				c.Media.Advertise = []string{"172.17.0.2"}
+			}
+		}}, "us-east", "eu-west")
+		time.Sleep(10 * time.Second)
+		for n, want := range map[*meshtest.Node]int{m.Node("us-east"): http.StatusOK, m.Node("eu-west"): http.StatusServiceUnavailable} {
+			status, body := n.AdminRequest(http.MethodGet, "/readyz", nil)
+			if status != want || strings.Contains(string(body), "private media addresses") != (want != http.StatusOK) {
+				t.Errorf("%s: /readyz answers %d %s, want %d", n.ID, status, body, want)
+			}
 		}
 	})
 }

@@ -36,7 +36,8 @@ for readiness probes and load balancers. The command needs no shell, so it works
   rotunda health --ready --admin 127.0.0.1:9090
 
 A node whose joins, mutes or audio are failing prints "unhealthy". That fails only the readiness check,
-and only if another node is healthy. A node whose link to another one loses audio prints "degraded", and passes.
+and only if another node is healthy or no client has been able to reach its media port.
+A node whose link to another one loses audio prints "degraded", and passes.
 A failing outside service, such as a bucket, is printed with its likely cause but does not fail the check.
 The exit status is 0 if the check passes. Otherwise it is 1 and the reason is printed.`,
 		Args: cobra.NoArgs,
@@ -76,7 +77,9 @@ func checkHealth(ctx context.Context, addr string, ready bool) (report admin.Liv
 	failure := "needs a restart"
 	if ready {
 		var r admin.Readiness
-		r, err = cli.Get(ctx, addr, admin.Readyz)
+		if r, err = cli.Get(ctx, addr, admin.Readyz); err == nil && r.Unreachable {
+			err = fmt.Errorf("the node at %s is not ready: %s", addr, r.Degraded)
+		}
 		report, failure = admin.Liveness{Degraded: r.Degraded, LosingAudio: r.LosingAudio, Unhealthy: r.Unhealthy}, "is not ready"
 	} else {
 		report, err = cli.Get(ctx, addr, admin.Healthz)
