@@ -92,8 +92,7 @@ func (c *Config) checkLog(k *checker) {
 
 // Warnings returns warnings about settings that are valid but probably unintended.
 func (c *Config) Warnings() (all []string) {
-	others := slices.ContainsFunc(c.Gossip.Seeds, func(s string) bool { return s != c.Gossip.Advertise && s != c.Gossip.Listen })
-	if others && len(c.Log.Control) == 0 && len(c.Log.Endpoints) == 0 {
+	if c.seedsOthers() && len(c.Log.Control) == 0 && len(c.Log.Endpoints) == 0 {
 		all = append(all, "log.control is not set, but gossip.seeds lists other nodes: each node would keep a separate control log and not see"+
 			" the others' rooms. Set the same value on every node, for example log: "+c.LogSection())
 	}

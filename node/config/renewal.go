@@ -22,6 +22,16 @@ func (c Config) Renews() bool {
 	return c.TLS.CAKey != "" || len(c.TLS.RenewAt) > 0 || err == nil
 }
 
+// Alone reports whether the node depends on no other node, and admits none. It can then serve its clients without a valid node certificate.
+func (c Config) Alone() bool {
+	return len(c.Log.Control)+len(c.Log.Endpoints) == 0 && !c.Log.Grow && !c.seedsOthers() && !c.Admits() && len(c.TLS.RenewAt) == 0
+}
+
+// seedsOthers reports whether gossip.seeds lists another node.
+func (c Config) seedsOthers() bool {
+	return slices.ContainsFunc(c.Gossip.Seeds, func(s string) bool { return s != c.Gossip.Advertise && s != c.Gossip.Listen })
+}
+
 // Admits reports whether other nodes can join through this one.
 func (c Config) Admits() bool { return c.TLS.CAKey != "" || len(c.Autoscale.Issuers) > 0 }
 

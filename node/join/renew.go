@@ -44,7 +44,7 @@ func (r *Renewer) Run(ctx context.Context) error {
 			continue
 		}
 		pause = jitter(min(max(n.Lifetime()/20, retryFirst), renewCheckMax))
-		if time.Until(n.NotAfter()) > n.Lifetime()/2 {
+		if time.Until(n.NotAfter()) > min(n.Lifetime(), max(cfg.TLS.Life(), pki.NodeLife))/2 { // a renewal could not extend an offline CA's ten years
 			continue
 		}
 		if err := r.renew(ctx, cfg, n); err != nil && ctx.Err() == nil && cfg.Renews() {
@@ -59,7 +59,7 @@ func (r *Renewer) Run(ctx context.Context) error {
 func (r *Renewer) RenewExpired(ctx context.Context) error {
 	cfg := r.Config()
 	n, err := pki.FilesOf(cfg).LoadExpired(time.Now())
-	if err != nil || n.Autoscaled() || time.Until(n.NotAfter()) > min(n.Lifetime()/10, time.Minute) {
+	if err != nil || n.Autoscaled() || cfg.Alone() || time.Until(n.NotAfter()) > min(n.Lifetime()/10, time.Minute) {
 		return nil
 	}
 	for backoff := (wait.Backoff{Min: retryFirst, Max: retryMax}); ; {

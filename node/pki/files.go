@@ -19,15 +19,17 @@ type Files struct {
 	CA, Cert, Key string
 	// Renewed is the path of the renewed certificate, because Cert may be on a read-only disk. The file need not exist.
 	Renewed string
+	// Alone is set if the node needs no peers. Load then accepts a certificate that has expired.
+	Alone bool
 }
 
 // FilesOf returns the files that a configuration names.
 func FilesOf(cfg config.Config) Files {
-	return Files{CA: cfg.TLS.CA, Cert: cfg.TLS.Cert, Key: cfg.TLS.Key, Renewed: cfg.RenewedCert()}
+	return Files{CA: cfg.TLS.CA, Cert: cfg.TLS.Cert, Key: cfg.TLS.Key, Renewed: cfg.RenewedCert(), Alone: cfg.Alone()}
 }
 
 // Load reads the files, and checks that they belong together and are valid at now.
-func (f Files) Load(now time.Time) (*Node, error) { return f.load(now, false) }
+func (f Files) Load(now time.Time) (*Node, error) { return f.load(now, f.Alone) }
 
 // LoadExpired is like Load, but also accepts a certificate that has expired.
 func (f Files) LoadExpired(now time.Time) (*Node, error) { return f.load(now, true) }

@@ -70,7 +70,7 @@ func (s *Store) Identity() *pki.Node { return s.identity.Load() }
 
 // LoadIdentity reads the node's certificate and checks that it is for this node.
 func (s *Store) LoadIdentity(files config.TLS) (*pki.Node, error) {
-	id, err := pki.Files{CA: files.CA, Cert: files.Cert, Key: files.Key, Renewed: s.cfg.RenewedCert()}.Load(time.Now())
+	id, err := pki.Files{CA: files.CA, Cert: files.Cert, Key: files.Key, Renewed: s.cfg.RenewedCert(), Alone: s.cfg.Alone()}.Load(time.Now())
 	if err != nil {
 		return nil, fmt.Errorf("tls: %w", err)
 	}

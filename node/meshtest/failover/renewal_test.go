@@ -103,3 +103,23 @@ func TestNodesRenewAfterTheirCertificatesHaveExpired(t *testing.T) {
 		wantErrorText(t, renew(revoked), "has revoked")
 	})
 }
+
+// A single node with an offline CA has no peer that could reject its certificate.
+func TestASingleNodeOutlivesItsCertificate(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.StartWith(t, meshtest.Options{CertLife: shortLife, Configure: func(c *config.Config) { c.Log = config.Log{} }}, "eu-west")
+		cfg := m.Nth(0).Config()
+		time.Sleep(2 * shortLife)
+		noError(t, m.Nth(0).Reload())
+		m.Stop(m.Nth(0))
+		noError(t, node.RenewExpired(t.Context(), cfg, m.Nth(0).Host(), slog.New(slog.DiscardHandler)))
+		if problems := node.CheckFiles(cfg); len(problems) > 0 {
+			t.Errorf("the check refuses the node: %v", problems)
+		}
+		n := m.Restart(m.Nth(0))
+		n.Guest("bob").Receive(n.Guest("ada").HostTone(440), 1)
+		cfg.Gossip.Seeds = []string{"192.0.2.99:7946"}
+		wantErrorText(t, node.CheckFiles(cfg), "expired")
+	})
+}

@@ -37,8 +37,8 @@ rooms restricted to that region. To create it for a node that already has a cert
 
   rotunda certs region fra-1 --region eu-central --dir certs
 
-Existing files are never overwritten. To renew a certificate, write it to another directory and
-follow docs/operate/manual-setup.md:
+The CA and its certificates last ten years. Existing files are never overwritten. To replace a certificate,
+write it to another directory and follow docs/operate/manual-setup.md:
 
   rotunda certs node fra-1 --region eu-central --host 192.0.2.7 --authority certs --dir certs-2027`,
 	}
@@ -71,7 +71,7 @@ follow docs/operate/manual-setup.md:
 	node.Flags().StringVar(&region, "region", "", "region of the node (required)")
 	node.Flags().StringSliceVar(&r.Hosts, "host", nil, "host name or IP address at which other nodes reach this node's control log; repeatable")
 	node.Flags().BoolVar(&r.Edge, "edge", false, "make the node an edge, which holds no secrets of the mesh")
-	node.Flags().DurationVar(&r.Life, "life", pki.NodeLife, "validity period of the certificate")
+	node.Flags().DurationVar(&r.Life, "life", pki.AuthorityLife, "validity period of the certificate; it ends with the CA's at the latest")
 	_ = node.MarkFlagRequired("region") // fails for a flag that does not exist
 	key := newCertsRegion(t, &dir)
 	for _, c := range []*cobra.Command{initialise, node, key} {

@@ -75,7 +75,7 @@ The exit status is 0 if the machine joined, and 1 if the token expired first.`,
 	c.Flags().StringVar(&o.at, "at", "", "host:port at which the new machine reaches this one (default: host of --config, port "+joinPort+")")
 	c.Flags().StringVar(&o.listen, "listen", "", "address to listen on (default: all interfaces, on the port of --at)")
 	c.Flags().DurationVar(&o.within, "within", joinTokenTTL, "validity period of the token")
-	c.Flags().DurationVar(&o.request.Life, "life", pki.NodeLife, "validity period of the certificate")
+	c.Flags().DurationVar(&o.request.Life, "life", pki.AuthorityLife, "validity period of the certificate; it ends with the CA's at the latest")
 	for _, needed := range []string{"region", "host", "config"} {
 		_ = c.MarkFlagRequired(needed) // fails only if the flag does not exist
 	}

@@ -27,7 +27,7 @@ func newJoinTokens(t *cli.Terminal) *cobra.Command {
 		Long: `Manage the reusable tokens with which autoscaled nodes join one region. "rotunda invite" replaces this command,
 except for pools of core nodes.
 
-  rotunda join-tokens create --region eu-central --life 90d > join.token
+  (umask 077 && rotunda join-tokens create --region eu-central --life 90d >join.token)
   rotunda node --join fra-1.example.org --join-token-file join.token
 
 A token admits edges, which get none of the mesh's signing keys. One that was created with --trusted, or by
@@ -162,7 +162,7 @@ the region's permanent nodes and list it in autoscale.issuers. The CA key can th
 	c.Flags().StringVar(&dir, "dir", "certs", "directory of the certificates and keys")
 	c.Flags().StringVar(&authority, "authority", "", "directory of the CA (default: --dir)")
 	c.Flags().StringVar(&region, "region", "", "region of the autoscaled nodes (required)")
-	c.Flags().StringVar(&life, "life", "1y", "validity period of the issuer")
+	c.Flags().StringVar(&life, "life", "10y", "validity period of the issuer; it ends with the CA's at the latest")
 	_ = c.MarkFlagRequired("region") // fails only if the flag does not exist
 	return c
 }
