@@ -92,7 +92,8 @@ func printInvitation(t *cli.Terminal, created join.CreatedToken, asJSON bool) er
 		fmt.Fprint(t.Err, cli.Advice("", "For a container, pass the token in "+cli.EnvJoin+" and the name in "+cli.EnvDomain+" (docs/operate/containers.md).\n"))
 	default:
 		fmt.Fprintf(t.Err, "Run this on each machine of the pool. Token %s admits them until %s, and cannot be shown again.\n", created.ID, until)
-		fmt.Fprintf(t.Out, "rotunda node --join %s\n", created.Invitation)
+		// The token is reusable, and every user of a machine can read the arguments of a running node.
+		fmt.Fprintf(t.Out, "%s=%s rotunda node\n", cli.EnvJoin, created.Invitation)
 	}
 	return nil
 }
