@@ -2,5 +2,4 @@
 # this file overrides it. See rotunda.yaml(5) or docs/reference/config.md for all keys. To validate the file, run:
 #   rotunda node --check
 recording: {allowed: true}
-rooms: {keep: 30d, keep_record: 1y}
 acme: {email: ops@example.org}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"os"
@@ -76,6 +77,15 @@ persistence: {size: 1Gi, storageClass: fast}`},
 	{"one port", `{region: eu-central, keysSecret: keys, webSecret: web, host: 203.0.113.10, url: "https://fra.example.org:8443", config: {http: {listen: ":8443"}, media: {listen: ":8443"}}}`},
 	{"pool", "{" + reachableNode + `, control: true, config: {log: {control: [{id: fra-0, client: "203.0.113.10:2379"}]}},
   edgePool: {enabled: true, tokenSecret: join, url: "https://{ip}.edge.example.org", webSecret: edge-web, maxReplicas: 7}}`},
+}
+
+// budgetOf returns the kind and name of the disruption budget of an installation's permanent nodes.
+func budgetOf(s settings) string {
+	label, control := map[string]string{"control": "example", "pool": "rotunda"}[s.name]
+	if !control {
+		return "PodDisruptionBudget/fra"
+	}
+	return fmt.Sprintf("PodDisruptionBudget/rotunda-voters-%.4x", sha256.Sum256([]byte(label)))
 }
 
 // reachableNode holds the values of a node that clients can reach, without braces.
@@ -169,7 +179,7 @@ func TestChartLints(t *testing.T) {
 				t.Errorf("%s: %v", s.name, m)
 			}
 		}
-		want := []string{"ConfigMap/fra", "NetworkPolicy/fra", "PodDisruptionBudget/fra", "Service/fra", "Service/fra-nodes", "StatefulSet/fra"}
+		want := []string{"ConfigMap/fra", "NetworkPolicy/fra", "Service/fra", "Service/fra-nodes", "StatefulSet/fra", budgetOf(s)}
 		if s.name == "watched" {
 			want = append(want, "ConfigMap/fra-dashboards", "PrometheusRule/fra", "ServiceMonitor/fra")
 		}
@@ -269,23 +279,29 @@ func secrets(t *testing.T) (keys, web string) {
 	return keys, web
 }
 
+// mountsOf returns the mounts of a container. from has the directories of the volumes, except for the configuration.
+func mountsOf(t *testing.T, all map[string]runtime.Object, c core.Container, from map[string]string) map[string]string {
+	t.Helper()
+	from["config"] = t.TempDir()
+	if err := os.WriteFile(filepath.Join(from["config"], "node.yaml"), []byte(all["ConfigMap/fra"].(*core.ConfigMap).Data["node.yaml"]), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	mounts := map[string]string{}
+	for _, m := range c.VolumeMounts {
+		if from[m.Name] != "" {
+			mounts[m.MountPath] = filepath.Join(from[m.Name], m.SubPath)
+		}
+	}
+	return mounts
+}
+
 // The image starts with what the chart hands it, files and environment, as the pod's user.
 func TestChartNodesStart(t *testing.T) {
 	keys, web := secrets(t)
 	for _, s := range installs {
 		all := objects(t, s.values)
 		spec, c := pod(t, all)
-		config := filepath.Join(t.TempDir(), "node.yaml")
-		if err := os.WriteFile(config, []byte(all["ConfigMap/fra"].(*core.ConfigMap).Data["node.yaml"]), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		from := map[string]string{"config": filepath.Dir(config), "keys": keys, "web": web, "edge-web": web}
-		mounts := map[string]string{}
-		for _, m := range c.VolumeMounts {
-			if from[m.Name] != "" {
-				mounts[m.MountPath] = filepath.Join(from[m.Name], m.SubPath)
-			}
-		}
+		mounts := mountsOf(t, all, c, map[string]string{"keys": keys, "web": web, "edge-web": web})
 		for _, v := range spec.Volumes {
 			if v.Secret != nil && *v.Secret.DefaultMode != 0o440 {
 				t.Errorf("%s: the secret's files have mode %04o; the node wants secrets that others cannot read", s.name, *v.Secret.DefaultMode)
@@ -305,20 +321,6 @@ func TestChartNodesStart(t *testing.T) {
 		good, _, _ := strings.Cut(said, "\n") // advice may follow
 		if url := good[strings.LastIndex(good, " ")+1:]; value("ROTUNDA_HTTP_URL") != "" && url != value("ROTUNDA_HTTP_URL") {
 			t.Errorf("%s: page at %q", s.name, url)
-		}
-	}
-}
-
-// Who follows the guide and who installs the chart get the same end for their rooms.
-func TestRoomsEndAlike(t *testing.T) {
-	page, _ := readGuide(t)
-	for from, config := range map[string]string{"guide": page.take("id: fra-1"), "chart": objects(t, installs[0].values)["ConfigMap/fra"].(*core.ConfigMap).Data["node.yaml"]} {
-		var c struct{ Rooms map[string]string }
-		if err := yaml.Unmarshal([]byte(config), &c); err != nil {
-			t.Fatal(err)
-		}
-		if got := fmt.Sprint(c.Rooms); got != "map[keep:30d keep_record:1y]" {
-			t.Errorf("%s: rooms are kept for %s, want 30 days and a year", from, got)
 		}
 	}
 }
@@ -416,7 +418,7 @@ func TestChartDrains(t *testing.T) {
 		if c.LivenessProbe.HTTPGet.Path != "/healthz" || c.ReadinessProbe.HTTPGet.Path != "/readyz" {
 			t.Errorf("%s: a node that drains is not ready, and lives", s.name)
 		}
-		budget := all["PodDisruptionBudget/fra"].(*policy.PodDisruptionBudget)
+		budget := all[budgetOf(s)].(*policy.PodDisruptionBudget)
 		if budget.Spec.MaxUnavailable.IntValue() != 1 {
 			t.Errorf("%s: %v may go at once", s.name, budget.Spec.MaxUnavailable)
 		}

@@ -37,7 +37,7 @@ func TestKubernetes(t *testing.T) {
 	k.run(fmt.Sprintf("ln -s '%[1]s/deploy/helm/rotunda' chart && git -C '%[1]s' archive %s deploy | tar -x && ln -s deploy/helm/rotunda previous",
 		root, *previousCommit))
 	for name, step := range map[string]func(*controlPlane){
-		"install": checkInstalls, "volumes": checkVolumes, "replicas": checkReplicas, "edge pool": checkEdgePool,
+		"install": checkInstalls, "volumes": checkVolumes, "replicas": checkReplicas, "edge pool": checkEdgePool, "voters": checkVoters,
 	} {
 		t.Run(name, func(t *testing.T) { step(&controlPlane{t, k.dir}) })
 	}
@@ -116,4 +116,35 @@ func checkEdgePool(k *controlPlane) {
 	k.await("Pending", "kubectl get pods -l app.kubernetes.io/instance=ams-edge -o jsonpath='{.items[*].status.phase}'")
 	k.run("helm upgrade ams ./chart -f pool.yaml --set edgePool.targetLoad=100")
 	k.await("rotunda_load_ratio 1", target)
+}
+
+// checkVoters installs one release for each voter, and evicts their pods as a cluster upgrade does. It then restores one as the guide says.
+func checkVoters(k *controlPlane) {
+	k.write("voter.yaml", "{"+reachableNode+", control: true, config: {gossip: {label: voters}}}")
+	k.run("helm install one ./previous -f voter.yaml && helm upgrade one ./chart -f voter.yaml && kubectl delete pod one-0 --ignore-not-found")
+	k.run("for r in two three spare; do helm install $r ./chart -f voter.yaml; done; helm uninstall spare")
+	k.await("one-0 three-0 two-0", "kubectl get pods -l 'rotunda/voters-of,app.kubernetes.io/instance in (one,two,three,spare)' -o jsonpath='{.items[*].metadata.name}'")
+	const running = `{"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}` // no kubelet reports it
+	k.run("for r in one two three; do kubectl patch pod $r-0 --subresource=status -p '" + running + "'; done")
+	budget := "kubectl get pdb rotunda-voters-$(printf voters | sha256sum | cut -c1-8) -o jsonpath='{.status.currentHealthy} {.status.disruptionsAllowed}'"
+	k.await("3 1", budget)
+	evict := func(pod string) (string, error) {
+		return k.try(fmt.Sprintf(`echo '{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": %q}}' |
+kubectl create --raw /api/v1/namespaces/default/pods/%[1]s/eviction -f -`, pod))
+	}
+	if out, err := evict("one-0"); err != nil {
+		k.t.Errorf("the first eviction: %v\n%s", err, out)
+	}
+	k.await("Pending", "kubectl get pod one-0 -o jsonpath='{.status.phase}'")
+	k.await("2 0", budget)
+	if out, err := evict("two-0"); err == nil || !strings.Contains(out, "disruption budget") {
+		k.t.Errorf("the second eviction: error = %v, want a refusal\n%s", err, out)
+	}
+
+	_, guide, _ := strings.Cut(repositoryFile(k.t, "docs/operate/kubernetes.md"), "## Restore a pod")
+	steps := strings.Split(strings.NewReplacer("fra.yaml", "voter.yaml", "deploy/helm/rotunda", "./chart", "fra", "two").Replace(codeBlock.FindStringSubmatch(guide)[2]), "\n")
+	k.run(steps[0] + "\n" + steps[1])
+	k.await("data-two-0", "kubectl get pod two-0-restore -o jsonpath='{.spec.volumes[0].persistentVolumeClaim.claimName}'")
+	k.run(steps[3]) // the third command waits for a kubelet
+	k.await("Pending", "kubectl get pod two-0 -o jsonpath='{.status.phase}'")
 }

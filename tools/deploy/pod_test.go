@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -38,7 +39,7 @@ func TestPod(t *testing.T) {
 		t.Fatal(err)
 	}
 	k.run(fmt.Sprintf("mkdir %[1]s/bin; cp %[2]s %[1]s/bin; cp kubeconfig apiserver.crt %[1]s; ln -s %[1]s/release/deploy .", l.inputs, kubelet))
-	k.write("fra.yaml", page("region:"))
+	k.write("fra.yaml", regexp.MustCompile(`(?m)^  acme:.*\n`).ReplaceAllString(page("region:"), "")+"\nwebSecret: fra-web\n") // the pod cannot reach an ACME server
 	image := "registry.example.org/rotunda:" + mustReadVersion(repository)
 	docker := l.firstEngine("iad-1", readPage(t, "containers.md")("docker build"))
 	docker.run(fmt.Sprintf(`printf 'FROM alpine:3.22\nENTRYPOINT ["/bin/sleep", "1d"]\n' | docker build -q -t pause:1 -
@@ -55,7 +56,7 @@ docker tag rotunda %[1]s; docker tag rotunda %[1]s-next; docker save -o /var/lib
 
 	k.write("volume.yaml", localVolume)
 	k.run("kubectl apply -f volume.yaml; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=web " +
-		"-addext subjectAltName=DNS:fra-0.example.org -keyout web.key -out web.crt")
+		"-addext subjectAltName=DNS:fra-0.example.org -keyout web.key -out web.crt; kubectl create secret tls fra-web --cert=web.crt --key=web.key")
 	l.write(l.visitor, "/etc/roots.crt", k.run("cat web.crt"))
 	k.run("PATH=$PATH:" + filepath.Join(l.inputs, "release") + "\n" + page("rotunda certs init"))
 	out := k.run(strings.NewReplacer("MACHINE", "guest", "statefulset/fra", "statefulset/fra --timeout 5m").Replace(page("kubectl label node")))

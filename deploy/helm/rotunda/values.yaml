@@ -33,11 +33,12 @@ imagePullSecrets: []
 # it also needs each pod's POD.region. Create the files with rotunda certs and rotunda keygen. Required.
 keysSecret: ""
 regionKeys: false
-# webSecret names a Secret of type kubernetes.io/tls with the web certificate. If it is empty, the node serves plain
-# HTTP, for use behind a proxy.
+# webSecret names a Secret of type kubernetes.io/tls with the web certificate, which a program such as cert-manager renews.
+# If it is empty, the node obtains certificates for config.acme.hosts, or else serves plain HTTP, for use behind a proxy.
 webSecret: ""
 
-# control opens the control log's ports. Set it if these nodes are listed in config.log.control.
+# control opens the control log's ports. Set it if these nodes are listed in config.log.control. All such releases of a
+# namespace that have the same config.gossip.label share one disruption budget, which allows one eviction at a time.
 control: false
 # config accepts any key of the configuration file, such as gossip.seeds, log.control, limits or oidc. It overrides the
 # chart's defaults. Give files by their absolute paths.
@@ -48,9 +49,6 @@ config:
     guests: false
   recording:
     space: 5 # gigabytes; keep it about 3 below persistence.size, which also holds the control log
-  rooms: # retention of ended rooms and of their moderation records; omit a key to keep them forever
-    keep: 30d
-    keep_record: 1y
 
 # hostPorts sets ports on the machine. The media, cascade, gossip and log ports are the same on the machine and in the pod,
 # because nodes advertise them.
@@ -96,8 +94,15 @@ service:
   type: ClusterIP
   annotations: {}
 
+# podDisruptionBudget applies to the edge pool, and to a release without control nodes.
 podDisruptionBudget:
   maxUnavailable: 1
+
+# restore renders a pod that runs rotunda restore on the volume of the stopped pod restore.pod, with the arguments in
+# restore.args. Set it only for helm template, as docs/operate/kubernetes.md shows.
+restore:
+  pod: ""
+  args: []
 
 networkPolicy:
   enabled: true

@@ -26,7 +26,7 @@ import (
 
 const configHelp = `Show and change the settings of all nodes. Run this on any core node.
 
-  rotunda config set recording.allowed=true recording.keep=90d
+  rotunda config set recording.allowed=true recording.space=50
   rotunda config set branding.logo=logo.svg   # uploads the file
   rotunda config set recording.keep=          # returns to the default
   rotunda config undo

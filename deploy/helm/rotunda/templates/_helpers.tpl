@@ -16,6 +16,11 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- end }}
 
+{{/* Identifies the mesh in names and labels. gossip.label itself may contain any character. */}}
+{{- define "rotunda.mesh" -}}
+{{- dig "gossip" "label" "" .Values.config | toString | sha256sum | trunc 8 }}
+{{- end }}
+
 {{/* The configuration file: the chart's defaults merged with .Values.config. Per-pod settings come from environment variables. */}}
 {{- define "rotunda.config" -}}
 {{- $config := dict "region" .Values.region "admin" (dict "metrics_listen" ":9091")

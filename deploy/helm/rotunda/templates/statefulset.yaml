@@ -18,7 +18,11 @@ spec:
     matchLabels: {{- include "rotunda.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "rotunda.labels" . | nindent 8 }}
+      labels:
+        {{- include "rotunda.labels" . | nindent 8 }}
+        {{- if .Values.control }}
+        rotunda/voters-of: {{ include "rotunda.mesh" . | quote }}
+        {{- end }}
       annotations:
         checksum/config: {{ include "rotunda.config" . | sha256sum }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
@@ -39,26 +43,7 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: ROTUNDA_ID
-              value: $(POD_NAME)
-            - name: ROTUNDA_HOST
-              {{- if .Values.host }}
-              value: {{ .Values.host | quote }}
-              {{- else }}
-              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
-              {{- end }}
-            {{- with .Values.url }}
-            - name: ROTUNDA_HTTP_URL
-              value: {{ . | quote }}
-            {{- end }}
-            - name: ROTUNDA_TLS_CERT
-              value: /etc/rotunda/keys/$(POD_NAME).crt
-            - name: ROTUNDA_TLS_KEY
-              value: /etc/rotunda/keys/$(POD_NAME).key
-            {{- if .Values.regionKeys }}
-            - name: ROTUNDA_TLS_REGION
-              value: /etc/rotunda/keys/$(POD_NAME).region
-            {{- end }}
+            {{- include "rotunda.env" . | nindent 12 }}
           ports:
             - {name: http, containerPort: {{ $http }}, protocol: TCP{{ with ternary $media .Values.hostPorts.http (eq $http $media) }}, hostPort: {{ . }}{{ end }}}
             - {name: media-udp, containerPort: {{ $media }}, hostPort: {{ $media }}, protocol: UDP}
@@ -78,33 +63,8 @@ spec:
             - {name: metrics, containerPort: 9091, protocol: TCP}
           {{- include "rotunda.container" . | nindent 10 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/rotunda}
-            - {name: config, mountPath: /etc/rotunda/config, readOnly: true}
-            - {name: config, mountPath: /etc/rotunda/node.yaml, subPath: node.yaml, readOnly: true} # where the operator's commands look for it
-            - {name: keys, mountPath: /etc/rotunda/keys, readOnly: true}
-            {{- if .Values.webSecret }}
-            - {name: web, mountPath: /etc/rotunda/web, readOnly: true}
-            {{- end }}
-            {{- if and (.Values.edgePool).enabled .Values.edgePool.webSecret }}
-            - {name: edge-web, mountPath: /etc/rotunda/edge-web, readOnly: true}
-            {{- end }}
-            - {name: tmp, mountPath: /tmp}
-      volumes:
-        - name: config
-          configMap: {name: {{ .Release.Name }}}
-        - name: keys
-          secret: {secretName: {{ .Values.keysSecret }}, defaultMode: 0440}
-        {{- if .Values.webSecret }}
-        - name: web
-          secret: {secretName: {{ .Values.webSecret }}, defaultMode: 0440}
-        {{- end }}
-        {{- if and (.Values.edgePool).enabled .Values.edgePool.webSecret }}
-        - name: edge-web
-          secret: {secretName: {{ .Values.edgePool.webSecret }}, defaultMode: 0440}
-        {{- end }}
-        - name: tmp
-          emptyDir: {sizeLimit: 64Mi}
+          volumeMounts: {{- include "rotunda.mounts" . | nindent 12 }}
+      volumes: {{- include "rotunda.volumes" . | nindent 8 }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
