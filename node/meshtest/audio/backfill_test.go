@@ -186,6 +186,7 @@ func TestBackfillCanBeDroppedByTheOwner(t *testing.T) {
 		ada.EndRoom(id)
 		time.Sleep(10 * time.Second)
 		path := api.RoomPath(id, "/recording")
+		ada.Expect(http.StatusOK, "PATCH", path, `{"access":"link"}`)
 		check := func(dropped bool, want time.Duration) (passage string) {
 			t.Helper()
 			var index struct {
