@@ -70,7 +70,7 @@ RACE_SHORT = -test.short $(SKIP_LONG)
 RACED_MESHES := ./node/meshtest/failover -run '^Test(Drain|HomeRestarts|DrainOfHomeWhileItMixes|BansReachEdges)$$'
 
 # Earlier releases, oldest first. Add every release here and to `releases` in tools/e2e/compat.
-RELEASES := $(addprefix bin/rotunda-,97ac4c2 c6622a6 7d6eae5d 67318824 e121b5f5 ebadb863 fc44fb05)
+RELEASES := $(addprefix bin/rotunda-,97ac4c2 c6622a6 7d6eae5d 67318824 e121b5f5 ebadb863 fc44fb05 e9ec8027)
 TESTED_RELEASES := $(if $(ROTUNDA_THOROUGH),$(RELEASES),$(lastword $(RELEASES)))
 # $(call e2e,FOLDER) runs tests with browsers or real processes. E2EFLAGS=-v shows each test's output.
 e2e = cd tools/e2e/$(1) && $(GO) test -vet=off -count=1 $(TIMEOUT) $(E2EFLAGS)
