@@ -95,6 +95,17 @@ func (d *Disk) write(temp string, fill func(*os.File) (string, error)) (path str
 // Sync makes the content of a file durable.
 func (d *Disk) Sync(f *os.File) error { return d.step(Step{Name: Sync, Path: f.Name()}, f.Sync) }
 
+// Move renames a file or a directory whose content has been synced, and syncs both parent directories.
+func (d *Disk) Move(from, to string) error {
+	if err := d.step(Step{Name: Rename, Path: to}, func() error { return os.Rename(from, to) }); err != nil {
+		return err
+	}
+	if filepath.Dir(from) == filepath.Dir(to) {
+		return d.SyncDir(filepath.Dir(to))
+	}
+	return errors.Join(d.SyncDir(filepath.Dir(to)), d.SyncDir(filepath.Dir(from)))
+}
+
 // MakeDir creates a directory and its missing parents, and syncs their entries.
 func (d *Disk) MakeDir(dir string) error {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/atomicfile"
 	"rotunda/node/config"
 	"rotunda/node/pki"
 )
@@ -116,13 +117,13 @@ func (s Source) First(domain string, now time.Time) error {
 		return err
 	}
 	next := dir + ".next" // the files appear together
-	if err := errors.Join(os.RemoveAll(next), os.MkdirAll(next, 0o700)); err != nil {
+	if err := errors.Join(os.RemoveAll(next), new(atomicfile.Disk).MakeDir(next)); err != nil {
 		return err
 	}
 	if err := generate(next, cfg, request, now); err != nil {
 		return err
 	}
-	return errors.Join(os.RemoveAll(dir), os.Rename(next, dir)) // dir can hold only the key of a failed join
+	return errors.Join(os.RemoveAll(dir), new(atomicfile.Disk).Move(next, dir)) // dir can hold only the key of a failed join
 }
 
 func generate(dir string, cfg config.Config, request pki.NodeRequest, now time.Time) error {

@@ -22,6 +22,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 
 	"rotunda"
+	"rotunda/control/atomicfile"
 	"rotunda/internal/wait"
 )
 
@@ -314,7 +315,7 @@ func (c Config) archive(dir string) error {
 	if err := os.RemoveAll(old); err != nil {
 		return err
 	}
-	return os.Rename(dir, old)
+	return new(atomicfile.Disk).Move(dir, old)
 }
 
 // errFound stops a walk early.

@@ -123,7 +123,7 @@ func cacheDir(base, directory string) (string, error) {
 	}
 	for _, f := range old {
 		if from := filepath.Join(base, f.Name()); f.Type().IsRegular() && isStaging(from) == strings.Contains(directory, "staging") {
-			if err := os.Rename(from, filepath.Join(folder, f.Name())); err != nil {
+			if err := new(atomicfile.Disk).Move(from, filepath.Join(folder, f.Name())); err != nil {
 				return "", err
 			}
 		}
