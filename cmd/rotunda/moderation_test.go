@@ -27,7 +27,12 @@ func awaitOutput(t *testing.T, node row, pattern string, args ...string) []strin
 func TestModerationFromATerminal(t *testing.T) {
 	up, nodes := startUp(t)
 	here, there := nodes[0], nodes[2]
-	link := up.stdout.waitFor(t, `(?m)^  (\S+)/console#token=(\S+)$`)
+	file := up.stdout.waitFor(t, `(?m)^  rotunda console --config (\S+)$`)[1] // the output is not a terminal
+	_, links, _ := call(t, "console", "--config", file)
+	link := regexp.MustCompile(`(?m)^  (\S+)/console#token=(\S+)$`).FindStringSubmatch(links)
+	if link == nil || strings.Contains(up.stdout.String(), "token=") {
+		t.Fatalf("console printed %q, and up printed %q; want a token only in the first", links, up.stdout.String())
+	}
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, link[1]+"/v1/operator/mesh", nil)
 	if err != nil {
 		t.Fatal(err)

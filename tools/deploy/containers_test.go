@@ -111,7 +111,8 @@ func (l *lab) wantRoomWorks(url, room, token string) {
 
 func checkOneContainer(c containerTest) {
 	c.startNode(c.page("docker run -d"))
-	c.want("docker logs rotunda", "Host a room")
+	c.want("docker logs rotunda", "rotunda console")
+	c.run("! docker logs rotunda 2>&1 | grep '#token='")
 	token := hostToken(c.run(c.page("docker exec rotunda rotunda health")))
 	c.await("docker inspect -f '{{.State.Health.Status}}' rotunda", "healthy")
 	c.want(`cd /proc/$(docker inspect -f '{{.State.Pid}}' rotunda)/root; echo $(stat -c %u:%a . usr/bin/rotunda etc/ssl/certs/* tmp var/lib/rotunda)`,
@@ -143,7 +144,7 @@ func checkOneContainer(c containerTest) {
 func checkUpgrade(c containerTest) {
 	c.startNode("docker run -d --name rotunda --restart on-failure --stop-timeout 45 -v rotunda:/var/lib/rotunda -p 443:443 -p 8081:8081 -p 8081:8081/udp " +
 		"-e ROTUNDA_DOMAIN=fra-1.example.org -e ROTUNDA_REGION=eu-central rotunda-previous")
-	token := hostToken(c.run("docker logs rotunda"))
+	token := hostToken(c.run("docker exec rotunda rotunda console"))
 	room := c.speak(fraURL, token)
 	c.run(c.page("docker stop"))
 	c.startNode(c.page("docker run -d"))

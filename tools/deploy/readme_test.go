@@ -109,7 +109,7 @@ func (s *site) tryFailures(join string) {
 }
 
 // follow runs the README's commands as written, and returns the token in the link for hosting.
-func (s *site) follow(beforeFirstJoin func(line string)) (host string) {
+func (s *site) follow(beforeFirstJoin func(line string)) string {
 	_, section, _ := strings.Cut(repositoryFile(s.t, "README.md"), "\n## Set up a mesh\n")
 	lines := strings.Split(strings.TrimSpace(codeBlock.FindStringSubmatch(section)[2]), "\n")
 	if len(lines) > 9 {
@@ -133,11 +133,11 @@ func (s *site) follow(beforeFirstJoin func(line string)) (host string) {
 		if found := regexp.MustCompile(`--join (\S+)`).FindStringSubmatch(said); found != nil {
 			invitation = found[1]
 		}
-		if found := regexp.MustCompile(`https://fra-1.example.org/#token=(\S+)`).FindStringSubmatch(said); found != nil {
-			host = found[1]
+		if strings.Contains(said, "#token=") {
+			s.t.Errorf("%s has printed a token, although its output is not a terminal:\n%s", line, said)
 		}
 	}
-	return host
+	return regexp.MustCompile(`https://fra-1.example.org/#token=(\S+)`).FindStringSubmatch(s.run("fra-1", "rotunda console"))[1]
 }
 
 // TestReadme sets up three core nodes and two edges as the README says. The mesh then outlives its certificates and its machines.

@@ -38,6 +38,9 @@ func IsTerminal(w io.Writer) bool {
 	return err != nil || !os.SameFile(info, null)
 }
 
+// ShowsSecrets reports whether Out may get a secret that the user has not asked for. A container's output is also its log, even on a terminal.
+func (t *Terminal) ShowsSecrets() bool { return IsTerminal(t.Out) && !InContainer() }
+
 // Logger logs to stderr: in text to a person and in JSON to a machine.
 func (t *Terminal) Logger() *slog.Logger { return t.LoggerFrom(t.Err, slog.LevelInfo, "") }
 

@@ -35,6 +35,16 @@ Run this on a core node, as root or as the node's user.
 	return c
 }
 
+// welcome prints the first links of a new mesh, or the command that prints them.
+func welcome(t *cli.Terminal, cfg config.Config) error {
+	if t.ShowsSecrets() {
+		return printLinks(t, cfg)
+	}
+	_, err := fmt.Fprintf(t.Out, "Run `%s` for the links to host a room and to the operator console.\n",
+		cli.Advice("rotunda console", "docker exec CONTAINER rotunda console"))
+	return err
+}
+
 // printLinks prints links with new tokens for the operator.
 func printLinks(t *cli.Terminal, cfg config.Config) error {
 	if cfg.Tokens.SigningKey == "" {

@@ -30,7 +30,7 @@ import (
 const NodeVerb = "node"
 
 const nodeHelp = `Run one node of a mesh. The first node needs only a domain name that points to its machine. It creates the
-mesh's keys, obtains an HTTPS certificate, and prints links for hosting and for the operator console.
+mesh's keys, obtains an HTTPS certificate, and on a terminal prints links for hosting and for the operator console.
 "rotunda invite" prints the command for each further node.
 
   rotunda node --domain fra-1.example.org --region eu-central
@@ -123,7 +123,7 @@ func startNode(t *cli.Terminal, c *cobra.Command, o nodeOptions) error {
 	}
 	cfg, err := source.Load(node.CheckFiles)
 	if err == nil && first {
-		err = printLinks(t, cfg)
+		err = welcome(t, cfg)
 	}
 	switch {
 	case err != nil && source.Resolve().File == "" && source.Given().ID == "" && source.Given().Region == "":
