@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"net/url"
+	"os"
 
 	"rotunda"
 	"rotunda/control"
@@ -21,6 +23,7 @@ func (n *Node) serveAdmin(ctx context.Context) error {
 	core := n.adminCore()
 	serve := func(l net.Listener, h http.Handler) func(context.Context) error {
 		s := httpserver.New(h, n.cfg.HTTP.IdleTimeout, n.logger)
+		s.ConnContext = core.Callers.ConnContext
 		return func(ctx context.Context) error { return httpserver.Run(ctx, s, func() error { return s.Serve(l) }) }
 	}
 	port := serve(n.sockets.admin, core.Handler(func() *http.ServeMux {
@@ -39,7 +42,19 @@ func (n *Node) adminCore() *admin.Core {
 	return &admin.Core{
 		Node: adminNode{n}, Edge: n.isEdge, Metrics: n.metrics.Handler(), Members: n.members, Peers: n.peers, Drain: n.drain, Joins: n.joins,
 		Settings: n.shared, Audit: n.auditAdmin,
+		Callers: admin.Callers{Privileged: n.env.Privileged, Names: n.ownNames(), Keys: func() []string { return n.settings.Load().cfg.Admin.Keys }},
 	}
+}
+
+// ownNames returns the host names by which a command on this machine may address the admin port.
+func (n *Node) ownNames() []string {
+	machine, _ := os.Hostname() // the other names work without it
+	listen, _, _ := net.SplitHostPort(n.cfg.Admin.Listen)
+	names := []string{machine, listen, n.cfg.Host}
+	if page, err := url.Parse(n.cfg.HTTP.URL); err == nil {
+		names = append(names, page.Hostname())
+	}
+	return names
 }
 
 // serviceAdminRoutes returns the routes of the control log and of the features.

@@ -22,9 +22,9 @@ import (
 
 	"rotunda"
 	"rotunda/client/api"
-	"rotunda/cmd/rotunda/internal/sockets"
 	"rotunda/cmd/rotunda/internal/up"
 	"rotunda/control/room"
+	"rotunda/internal/sockets"
 	"rotunda/internal/wait"
 )
 

@@ -44,7 +44,7 @@ type Entry struct {
 	ID      string         `json:"id" example:"4PT7VJ2XQ3M5K6WA" doc:"The entry's ID."`
 	At      time.Time      `json:"at" example:"2026-11-23T12:09:00Z" doc:"When the action was taken."`
 	Action  string         `json:"action" example:"endRoom" doc:"The action. For most actions this is the operation ID in the API."`
-	Via     string         `json:"via" enum:"api,admin" example:"api" doc:"Whether the action came through the API with an operator token, or through the unauthenticated admin port."`
+	Via     string         `json:"via" enum:"api,admin" example:"api" doc:"Whether the action came through the API with an operator token, or through the admin port."`
 	By      rotunda.UserID `json:"by,omitempty" example:"olga" doc:"The operator. Omitted for the admin port."`
 	ByName  string         `json:"byName,omitempty" example:"Olga" doc:"The operator's display name."`
 	Token   string         `json:"token,omitempty" example:"4PT7VJ2X" doc:"The jti of the operator's token."`

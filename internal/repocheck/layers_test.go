@@ -27,7 +27,7 @@ var layers = []layer{
 	{dir: "control/api/feed", denied: []string{"control/api/routes"}},
 	{dir: "cmd/rotunda/internal/cli", denied: []string{"cmd/..."}},
 	{dir: "cmd/rotunda/internal", denied: []string{"cmd/..."}, except: []string{
-		"cmd/rotunda/internal/cli", "cmd/rotunda/internal/keys", "cmd/rotunda/internal/sockets",
+		"cmd/rotunda/internal/cli", "cmd/rotunda/internal/keys",
 	}},
 }
 

@@ -27,6 +27,7 @@ type Core struct {
 	Joins    *join.Service
 	Settings *settings.Service
 	Audit    Audit
+	Callers  Callers
 }
 
 // Node is the process that has the admin port.

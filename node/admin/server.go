@@ -104,17 +104,28 @@ func (e *Error) write(w http.ResponseWriter) {
 }
 
 // Handler returns the handler of the admin port. It passes the paths that Core lacks to the result of services, which is a
-// Services.Mux, or nil while the control log is not open.
+// Services.Mux, or nil while the control log is not open. The server must use Callers.ConnContext.
 func (c *Core) Handler(services func() *http.ServeMux) http.Handler {
 	handlers := handlersOf(c)
-	mux, policies := newMux(handlers, c.Node.Started), map[string]EdgePolicy{}
+	mux, specs := newMux(handlers, c.Node.Started), map[string]Spec{}
 	for _, h := range handlers {
-		policies[h.Pattern] = h.Edge
+		specs[h.Pattern] = h.Spec
 	}
-	// A web page that is open on this machine must not be able to send an operator's commands.
-	return http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		pattern := patternAt(mux, r)
-		onEdge := policies[pattern] == EdgeServes || pattern != "" && policies[pattern] == EdgeReads && r.Method == http.MethodGet
+		spec := specs[pattern]
+		if fromWebPage(r) {
+			errWebPage.write(w)
+			return
+		}
+		if !spec.Monitoring {
+			if refusal := c.Callers.refusal(r); refusal != nil {
+				w.Header().Set("WWW-Authenticate", "Bearer")
+				refusal.write(w)
+				return
+			}
+		}
+		onEdge := spec.Edge == EdgeServes || pattern != "" && spec.Edge == EdgeReads && r.Method == http.MethodGet
 		switch rest := services(); {
 		case c.Edge && !onEdge:
 			errEdge.write(w)
@@ -125,7 +136,7 @@ func (c *Core) Handler(services func() *http.ServeMux) http.Handler {
 		default:
 			rest.ServeHTTP(w, r)
 		}
-	}))
+	})
 }
 
 // patternAt returns a pattern of mux that has the path of r, preferably with its method, or "" if there is none.

@@ -4,7 +4,8 @@
 // routes.go lists the routes of the core with their handlers. A feature adds its own to the same table with Declare, and returns their handlers
 // in feature.Feature.Admin.
 //
-// The port does not authenticate its callers. Commands and nodes of different releases talk to each other, so routes must stay compatible.
+// Anyone may call the monitoring routes, and Callers decides who may call the others. Commands and nodes of different releases talk to each
+// other, so routes must stay compatible.
 package admin
 
 import (
@@ -18,7 +19,7 @@ type Spec struct {
 
 	// NeedsStart makes the route respond with 503 until the node has started.
 	NeedsStart bool
-	// Monitoring routes are also served on the metrics port. They must change nothing and reveal nothing about rooms or users.
+	// Monitoring routes are open to anyone, also on the metrics port. They must change nothing and reveal nothing about rooms or users.
 	Monitoring bool
 	Edge       EdgePolicy
 

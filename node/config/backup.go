@@ -10,11 +10,11 @@ import (
 // Backup schedules encrypted backups. Nodes that were started with --domain or an invitation and have the same backup.to choose one of them
 // to write these. Any other node writes its own.
 type Backup struct {
-	// To (backup.to) is the absolute path of a directory, or `bucket` for the bucket in recording.store. Default: none; there are no
-	// scheduled backups.
+	// To (backup.to) is the absolute path of a directory, or `bucket` for the bucket in recording.store. Default: none; each core node
+	// keeps only its local backups, without recordings.
 	To string `yaml:"to" help:"directory for scheduled backups, or bucket" example:"/var/lib/rotunda/backups" reload:"true"`
 	// Recipients (backup.recipients) are the age public keys for backups. `rotunda keygen backup` creates one.
-	// They apply to `rotunda backup` too. Required if backup.to is set.
+	// They apply to local backups and `rotunda backup` too. Required if backup.to is set.
 	Recipients []string `yaml:"recipients" help:"age keys for backups" example:"[age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]" reload:"true"`
 	// Every (backup.every) is the interval between backups, at least an hour. Default: 1d.
 	Every Span `yaml:"every" help:"interval between scheduled backups" example:"6h" reload:"true"`

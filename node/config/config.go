@@ -168,17 +168,6 @@ type Log struct {
 	ListenClient string `yaml:"listen_client" help:"TCP address on which a control node serves the log" example:"192.0.2.7:2379"`
 }
 
-// Admin configures the endpoints for metrics, health checks and operator commands. They have no authentication, so
-// do not expose them publicly.
-type Admin struct {
-	// Listen (admin.listen) is the TCP address for metrics, health checks and operator commands. Default:
-	// "127.0.0.1:9090".
-	Listen string `yaml:"listen" help:"TCP address for metrics, health checks and operator commands" example:"127.0.0.1:9090"`
-	// MetricsListen (admin.metrics_listen) is an additional TCP address that serves only /metrics, /v1/targets, /healthz
-	// and /readyz. Expose it to your monitoring system and keep admin.listen on localhost. Default: none.
-	MetricsListen string `yaml:"metrics_listen" help:"additional TCP address for metrics and health checks only" example:":9091"`
-}
-
 // TLS configures mutual TLS between nodes. `rotunda certs` creates the files.
 type TLS struct {
 	// CA (tls.ca) are the PEM certificates of the mesh's CAs. A node is trusted if any of them signed its certificate. A

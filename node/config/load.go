@@ -220,7 +220,8 @@ func (l *loader) placed(p Problem) Problem {
 
 // namesSecret reports whether people may paste a secret itself where the key wants the name of its file.
 func namesSecret(key string) bool {
-	return mayHoldWebhookSecret(key) || strings.HasPrefix(key, "backup.") || strings.HasSuffix(key, "password") || strings.HasSuffix(key, "secret") ||
+	return mayHoldWebhookSecret(key) || strings.HasPrefix(key, "backup.") || strings.HasPrefix(key, "admin.keys") ||
+		strings.HasSuffix(key, "password") || strings.HasSuffix(key, "secret") ||
 		slices.ContainsFunc(new(Config).files(), func(f file) bool { return f.key == key && f.secret })
 }
 

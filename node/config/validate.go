@@ -81,6 +81,7 @@ func (c *Config) checkPorts(k *checker) {
 	k.listen("cascade.listen", c.Cascade.Listen)
 	k.listen("gossip.listen", c.Gossip.Listen)
 	k.listen("admin.listen", c.Admin.Listen)
+	c.checkAdminKeys(k)
 	if c.Admin.MetricsListen != "" {
 		k.listen("admin.metrics_listen", c.Admin.MetricsListen)
 	}

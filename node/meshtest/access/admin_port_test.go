@@ -3,14 +3,18 @@ package access_test
 import (
 	"encoding/json"
 	"net/http"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
 	"rotunda/node"
 	"rotunda/node/admin"
+	"rotunda/node/config"
+	"rotunda/node/env"
 	"rotunda/node/feature/operator"
 	"rotunda/node/meshtest"
 )
@@ -33,8 +37,10 @@ func TestAdminPort(t *testing.T) {
 			if status, _ := edge.AdminRequest(method, path, nil); (status != http.StatusForbidden) != slices.Contains(servedOnEdges, spec.Pattern) {
 				t.Errorf("%s on an edge: got %d", spec.Pattern, status)
 			}
-			if status, _ := core.AdminRequest(method, path, nil, "Sec-Fetch-Site", "cross-site"); (status == http.StatusForbidden) == (method == http.MethodGet) {
-				t.Errorf("%s from a web page: got %d", spec.Pattern, status)
+			for name, value := range map[string]string{"Sec-Fetch-Site": "cross-site", "Origin": "http://example.org"} {
+				if status, _ := core.AdminRequest(method, path, nil, name, value); status != http.StatusForbidden {
+					t.Errorf("%s from a web page with %s: got %d", spec.Pattern, name, status)
+				}
 			}
 			// The table has no route without a handler. Those of the log need etcd.
 			if _, body := core.AdminRequest(method, path, nil); !strings.HasPrefix(path, "/v1/log/") && !json.Valid(body) && path != "/metrics" {
@@ -56,6 +62,57 @@ func TestAdminPort(t *testing.T) {
 		_, err := admin.RevokeNode.At("a/b").Call(t.Context(), core.Admin(), admin.None{})
 		if !admin.HasStatus(err, http.StatusNotFound) || !strings.Contains(err.Error(), `"a/b"`) {
 			t.Errorf("revoking an unknown node: got %v, want 404 with its ID", err)
+		}
+	})
+}
+
+// Only the monitoring routes are open to other users, to proxies, and to a page that has pointed its name at the node.
+func TestAdminPortKnowsItsCallers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var stranger atomic.Bool
+		key, hash := admin.NewKey()
+		m := meshtest.StartWith(t, meshtest.Options{
+			Configure: func(c *config.Config) { c.Admin.Keys = []string{strings.ToUpper(hash)} },
+			Env: func(_ *meshtest.Node, e *env.Env) {
+				e.Privileged = func(_, _ netip.AddrPort) bool { return !stranger.Load() }
+			},
+		}, "eu-west")
+		client, wildcard := m.Nth(0).Admin(), regexp.MustCompile(`\{\w+\}`)
+		status := func(spec admin.Spec, name, value string) int {
+			r, err := http.NewRequestWithContext(t.Context(), spec.Method(), client.Base+wildcard.ReplaceAllString(spec.Path(), "missing"), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if r.Header.Set(name, value); name == "Host" {
+				r.Host = value
+			}
+			response, err := client.HTTP.Do(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer response.Body.Close()
+			return response.StatusCode
+		}
+		for _, c := range []struct {
+			stranger    bool
+			name, value string
+			admitted    bool
+		}{
+			{true, "Accept", "*/*", false}, {true, "Authorization", "Bearer " + hash, false}, {true, "Authorization", "Bearer ", false},
+			{false, "Host", "attacker.example:9090", false}, {false, "X-Forwarded-For", "203.0.113.9", false},
+			{true, "Authorization", "Bearer " + key, true}, {false, "Authorization", "Bearer old", true},
+			{false, "Host", "LOCALHOST:9090", true}, {false, "Host", "[::1]", true},
+		} {
+			stranger.Store(c.stranger)
+			for _, spec := range admin.Table() {
+				if c.admitted && spec.Pattern != admin.Members.Pattern {
+					continue
+				}
+				if got := status(spec, c.name, c.value); (got == http.StatusUnauthorized) == (c.admitted || spec.Monitoring) {
+					t.Errorf("%s with %+v: got %d", spec.Pattern, c, got)
+				}
+			}
 		}
 	})
 }

@@ -33,7 +33,7 @@ func AdminClient(addr string) admin.Client {
 	if !strings.Contains(addr, "://") {
 		addr = "http://" + addr
 	}
-	return admin.Client{Base: strings.TrimRight(addr, "/"), HTTP: &http.Client{}}
+	return admin.Client{Base: strings.TrimRight(addr, "/"), HTTP: &http.Client{Transport: withAdminKey{}}}
 }
 
 // Call calls a route of the node at addr, with a timeout. Its errors are ready to print.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rotunda/node/admin"
 	"rotunda/node/join"
 )
 
@@ -18,11 +19,11 @@ const EnvJoin, EnvJoinToken, EnvJoinTokenFile = "ROTUNDA_JOIN", "ROTUNDA_JOIN_TO
 // EnvDomain is the environment variable for --domain.
 const EnvDomain = "ROTUNDA_DOMAIN"
 
-// ConfigEnviron returns the environment without the variables for --join and --domain.
+// ConfigEnviron returns the environment without the variables that are not settings.
 func ConfigEnviron() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool {
 		name, _, _ := strings.Cut(v, "=")
-		return name == EnvJoin || name == EnvJoinToken || name == EnvJoinTokenFile || name == EnvDomain
+		return name == EnvJoin || name == EnvJoinToken || name == EnvJoinTokenFile || name == EnvDomain || name == admin.EnvKeyFile
 	})
 }
 

@@ -138,19 +138,20 @@ new rooms, and the others decrypt existing rooms.`,
 func newKeygen(t *cli.Terminal) *cobra.Command {
 	var dir string
 	c := &cobra.Command{
-		Use:   "keygen [token|gossip|backup|webhook|webhook-ed25519]",
-		Short: "Generate a key for tokens (default), gossip, backups or webhooks",
+		Use:   "keygen [token|gossip|backup|admin|webhook|webhook-ed25519]",
+		Short: "Generate a key for tokens (default), gossip, backups, the admin port or webhooks",
 		Long: `Generate a key and write it to a file. Secret keys are never printed.
 
   rotunda keygen                  # token.key signs tokens, token.pub verifies them
   rotunda keygen gossip           # gossip.key, shared by all nodes
   rotunda keygen backup           # backup.key decrypts backups; prints the public key for backup.recipients
+  rotunda keygen admin            # rotunda/admin.key in your configuration directory; prints the hash for admin.keys
   rotunda keygen webhook          # webhook.secret, shared with the receiver
   rotunda keygen webhook-ed25519  # webhook.secret; prints the public key for the receiver
 
 Existing files are never overwritten.`,
 		Args:      cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs),
-		ValidArgs: []string{"token", "gossip", "backup", "webhook", "webhook-ed25519"},
+		ValidArgs: []string{"token", "gossip", "backup", "admin", "webhook", "webhook-ed25519"},
 		RunE: func(_ *cobra.Command, args []string) error {
 			in := func(name string) string { return filepath.Join(dir, name) }
 			if len(args) == 1 && args[0] == "gossip" {
@@ -160,6 +161,9 @@ Existing files are never overwritten.`,
 				}
 				fmt.Fprintf(t.Out, "%s  %s\n", in("gossip.key"), fingerprint)
 				return nil
+			}
+			if len(args) == 1 && args[0] == "admin" {
+				return printAdminKey(t)
 			}
 			if len(args) == 1 && args[0] == "backup" {
 				secret, public, err := backup.NewKey()

@@ -17,7 +17,7 @@ import (
 	"rotunda/client/api"
 	"rotunda/client/bench"
 	"rotunda/cmd/rotunda/internal/cli"
-	"rotunda/cmd/rotunda/internal/sockets"
+	"rotunda/internal/sockets"
 	"rotunda/node/admin"
 )
 

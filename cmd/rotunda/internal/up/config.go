@@ -62,10 +62,14 @@ func mediaNotice(c config.Config) string {
 
 // ownKeys returns the settings that apply even if the user has edited a node's file.
 func (m *LocalMesh) ownKeys() []string {
-	if m.webCert == "" {
-		return meshKeys
+	own := slices.Clone(meshKeys)
+	if m.webCert != "" {
+		own = append(own, "http.cert", "http.key")
 	}
-	return slices.Concat(meshKeys, []string{"http.cert", "http.key"})
+	if m.adminKeys != nil {
+		own = append(own, "admin.keys")
+	}
+	return own
 }
 
 // useHTTPS configures every node to serve HTTPS with the given PEM files. It does nothing if both names are empty.

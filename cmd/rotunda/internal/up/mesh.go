@@ -14,7 +14,8 @@ import (
 
 	"rotunda"
 	"rotunda/cmd/rotunda/internal/cli"
-	"rotunda/cmd/rotunda/internal/sockets"
+	"rotunda/cmd/rotunda/internal/keys"
+	"rotunda/internal/sockets"
 	"rotunda/node/config"
 	"rotunda/node/pki"
 )
@@ -33,7 +34,8 @@ type LocalMesh struct {
 	ids     []rotunda.NodeID
 	ports   []ports
 
-	webCert, webKey string // absolute paths; empty for plain HTTP
+	webCert, webKey string   // absolute paths; empty for plain HTTP
+	adminKeys       []string // set on a system that cannot identify the user of a connection
 
 	overrides map[int][]string // has an entry for each node whose configuration the user has edited; see writeConfig
 }
@@ -158,6 +160,12 @@ func (m *LocalMesh) makeFiles() error {
 	if _, err := pki.CreateSigningKey(m.in("token.key"), m.in("token.pub")); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
+	if !sockets.Supported {
+		hash, err := keys.EnsureAdminKey()
+		if m.adminKeys = []string{hash}; err != nil {
+			return err
+		}
+	}
 	for i, id := range m.ids {
 		if err := m.dropExpiring(string(id), time.Now()); err != nil {
 			return err
@@ -209,7 +217,7 @@ func (m *LocalMesh) Config(i int) config.Config {
 		Cascade:   config.Cascade{Listen: address(loopback, p.Cascade)},
 		Gossip:    config.Gossip{Listen: address(loopback, p.Gossip), KeyFile: "../gossip.key", Label: "rotunda-up"},
 		Log:       config.Log{Control: m.control()},
-		Admin:     config.Admin{Listen: address(loopback, p.Admin)},
+		Admin:     config.Admin{Listen: address(loopback, p.Admin), Keys: m.adminKeys},
 		TLS:       config.TLS{CA: "../" + pki.AuthorityCert, Cert: string(id) + ".crt", Key: string(id) + ".key", Region: string(id) + pki.RegionSuffix},
 		Tokens:    config.Tokens{SigningKey: "../token.key", Guests: true, CreateRooms: "everyone"},
 		Recording: config.Recording{Allowed: true},

@@ -24,8 +24,8 @@ import (
 	"rotunda"
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/cmd/rotunda/internal/keys"
-	"rotunda/cmd/rotunda/internal/sockets"
 	"rotunda/control/auth/token"
+	"rotunda/internal/sockets"
 )
 
 type upOptions struct {
@@ -316,6 +316,10 @@ func (r *runner) tell(t *cli.Terminal, took time.Duration) {
 	if cores := len(m.ids) - m.edges; cores > 1 { // an edge redirects its pages to a core node
 		listen = fmt.Sprintf(" Listen to it from another node at %s.", m.URL(cores-1))
 	}
+	console := m.URL(0) + "/console#token=" + r.operatorToken
+	if !t.ShowsSecrets() {
+		console = "rotunda console --config " + m.ConfigFile(0)
+	}
 	fmt.Fprintf(t.Out, `
 Open %s and start a room.%s
 Or use the terminal. The first command creates a room and prints its link:
@@ -325,9 +329,9 @@ Or use the terminal. The first command creates a room and prints its link:
 
 Watch and moderate the mesh in the operator console:
 
-  %s/console#token=%s
+  %s
 
-`, m.URL(0), listen, m.URL(0), m.URL(0), r.operatorToken)
+`, m.URL(0), listen, m.URL(0), console)
 	r.webhooks.print(t, m.Admin(0))
 	fmt.Fprint(t.Out, mediaNotice(m.Config(0)))
 	fmt.Fprintln(t.Out, "Ctrl-C stops all nodes.")

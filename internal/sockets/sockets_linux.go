@@ -2,6 +2,7 @@ package sockets
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"net/netip"
@@ -11,19 +12,43 @@ import (
 	"strings"
 )
 
-// Supported says that OwnerOf works here.
+// Supported reports whether this package works on this system.
 const Supported = true
 
-// OwnerOf returns the process among pids that owns the IPv4 TCP connection from local to remote, or 0.
+// OwnerOf returns the process among pids that owns the TCP connection from local to remote, or 0.
 // Both addresses are needed, because connections to different servers can share a local port.
 func OwnerOf(local, remote netip.AddrPort, pids []int) int {
+	return holderOf(connection(local, remote).inode, pids)
+}
+
+// UserOf returns the user who holds the TCP connection from local to remote. It returns false if no process on this machine holds it.
+func UserOf(local, remote netip.AddrPort) (uid int, ok bool) {
+	s := connection(local, remote)
+	uid, err := strconv.Atoi(s.uid)
+	return uid, err == nil && s.inode != "0" // the kernel lists a socket that its process has closed as root's
+}
+
+// socket is a row of a table under /proc/net. The zero value means that there is none.
+type socket struct{ uid, inode string }
+
+// connection returns the socket with the given addresses. An IPv4 connection may use an IPv6 socket.
+func connection(local, remote netip.AddrPort) socket {
+	as6 := func(a netip.AddrPort) netip.AddrPort {
+		return netip.AddrPortFrom(netip.AddrFrom16(a.Addr().As16()), a.Port())
+	}
+	as4 := func(a netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()) }
 	// The kernel lists sockets a page at a time, and can skip one while others are being closed.
 	for range 5 {
-		if inode := socketInode("tcp", local, remote); inode != "" {
-			return holderOf(inode, pids)
+		if local.Addr().Unmap().Is4() {
+			if s := find("tcp", as4(local), as4(remote)); s.inode != "" {
+				return s
+			}
+		}
+		if s := find("tcp6", as6(local), as6(remote)); s.inode != "" {
+			return s
 		}
 	}
-	return 0
+	return socket{}
 }
 
 // ListenerOf returns which process of this machine serves that TCP address, 0 where none does or it cannot be seen.
@@ -48,7 +73,7 @@ func ListenerOf(at netip.AddrPort) int {
 		if name.at.Addr().Is4() {
 			noPeer = netip.AddrPortFrom(any4.Addr(), 0)
 		}
-		if pid := holderOf(socketInode(name.table, name.at, noPeer), pids); pid != 0 {
+		if pid := holderOf(find(name.table, name.at, noPeer).inode, pids); pid != 0 {
 			return pid
 		}
 	}
@@ -87,20 +112,21 @@ func tcpName(a netip.AddrPort) string {
 	return name.String()
 }
 
-// socketInode returns the inode of the socket with the given addresses in a table under /proc/net, or "" if there is
-// none. The remote address of a listening socket is all zeros.
-func socketInode(table string, local, remote netip.AddrPort) string {
-	f, err := os.Open("/proc/net/" + table)
+// find returns the socket with the given addresses in a table under /proc/net. The remote address of a listening socket is all zeros.
+func find(table string, local, remote netip.AddrPort) socket {
+	f, err := os.Open("/proc/self/net/" + table)
 	if err != nil {
-		return ""
+		return socket{}
 	}
 	defer f.Close()
-	from, to := tcpName(local), tcpName(remote)
-	lines := bufio.NewScanner(f)
-	for lines.Scan() {
-		if columns := strings.Fields(lines.Text()); len(columns) > 9 && columns[1] == from && columns[2] == to {
-			return columns[9]
+	addresses := []byte(": " + tcpName(local) + " " + tcpName(remote) + " ")
+	for lines := bufio.NewScanner(f); lines.Scan(); {
+		if !bytes.Contains(lines.Bytes(), addresses) {
+			continue
+		}
+		if columns := strings.Fields(lines.Text()); len(columns) > 9 {
+			return socket{uid: columns[7], inode: columns[9]}
 		}
 	}
-	return ""
+	return socket{}
 }

@@ -4,11 +4,14 @@ package sockets
 
 import "net/netip"
 
-// Supported reports whether OwnerOf and ListenerOf work on this system.
+// Supported reports whether this package works on this system.
 const Supported = false
 
 // OwnerOf returns 0.
 func OwnerOf(_, _ netip.AddrPort, _ []int) int { return 0 }
+
+// UserOf returns false.
+func UserOf(_, _ netip.AddrPort) (uid int, ok bool) { return 0, false }
 
 // ListenerOf returns 0.
 func ListenerOf(netip.AddrPort) int { return 0 }

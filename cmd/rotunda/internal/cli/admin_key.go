@@ -1,0 +1,52 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"rotunda/internal/textfile"
+	"rotunda/node/admin"
+)
+
+// AdminKeyFile returns the path of this user's key for admin ports, or "" if the user has no home directory.
+func AdminKeyFile() string {
+	if file := os.Getenv(admin.EnvKeyFile); file != "" {
+		return file
+	}
+	dir, err := os.UserConfigDir()
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(dir, "rotunda", "admin.key")
+}
+
+// AdminKey returns this user's key, or "" if the default file does not exist.
+func AdminKey() (string, error) {
+	text, err := textfile.Read(AdminKeyFile())
+	if os.Getenv(admin.EnvKeyFile) == "" && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)) { // sudo may keep another user's home
+		return "", nil
+	} else if err != nil {
+		return "", fmt.Errorf("cannot read the admin key: %w", err)
+	}
+	return strings.TrimSpace(string(text)), nil
+}
+
+// withAdminKey adds the user's key to each request.
+type withAdminKey struct{}
+
+func (withAdminKey) RoundTrip(r *http.Request) (*http.Response, error) {
+	key, err := AdminKey()
+	if err != nil {
+		return nil, err
+	}
+	if key != "" && r.Response == nil { // a redirect may lead to another server
+		r = r.Clone(r.Context())
+		r.Header.Set("Authorization", "Bearer "+key)
+	}
+	return http.DefaultTransport.RoundTrip(r)
+}
