@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"rotunda/control/eventlog/etcd"
 	"rotunda/control/residency"
 	"rotunda/internal/health"
+	"rotunda/internal/jobstatus"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/config"
@@ -166,6 +168,17 @@ func (n *Node) openLogAdmin(s *services) *logadmin.Admin {
 		AutoStreams: slices.Concat(cfg.AutoStreams, s.features.AutoStreams()),
 		People:      s.people, Avatars: s.avatars, Tasks: n.tasks, Logger: n.logger,
 	}
+}
+
+// scrubCheckEvery is how often a node checks whether deleted data must be removed from the log's files.
+const scrubCheckEvery = time.Hour
+
+// scrubLog removes deleted data from this node's copy of the log, until ctx ends. The pauses vary, so that the members rarely do it together.
+func (n *Node) scrubLog(ctx context.Context) error {
+	for log := n.etcdLog(); log != nil && wait.Sleep(ctx, scrubCheckEvery/2+rand.N(scrubCheckEvery)); {
+		n.jobs.Record(jobstatus.LogScrub, "", log.Scrub(ctx, time.Now()))
+	}
+	return nil
 }
 
 // LogMembers implements feature.Node.

@@ -58,7 +58,7 @@ func (n *Node) roleTasks(s *services) []func(context.Context) error {
 	if !n.isEdge {
 		return []func(context.Context) error{
 			s.avatars.Run, s.ledger.Run, s.audit.Run, s.removeBanned, s.rooms.ExchangeListenerCounts, n.serveJoins, n.followLogMembers, n.runBackups,
-			n.followSettings,
+			n.followSettings, n.scrubLog,
 		}
 	}
 	return []func(context.Context) error{func(ctx context.Context) error {

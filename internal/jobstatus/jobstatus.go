@@ -29,10 +29,14 @@ const (
 	AudioDeletion     Job = "audio-deletion"
 	StorageBudgets    Job = "storage-budgets"
 	TranscriptStorage Job = "transcript-storage"
+	LogScrub          Job = "log-scrub"
 )
 
 // Jobs lists every Job.
-var Jobs = []Job{RoomCompaction, RoomRetention, RecurringRooms, StreamCompaction, ProfileMigration, UserRetention, AvatarDeletion, AudioDeletion, StorageBudgets, TranscriptStorage}
+var Jobs = []Job{
+	RoomCompaction, RoomRetention, RecurringRooms, StreamCompaction, ProfileMigration, UserRetention, AvatarDeletion, AudioDeletion, StorageBudgets,
+	TranscriptStorage, LogScrub,
+}
 
 const (
 	// persistence is how long a job must have been failing before it is listed.

@@ -213,7 +213,8 @@ func (c Config) embedded() (*embed.Config, error) {
 	ec.Name, ec.Dir = c.Name, filepath.Join(c.DataDir, "etcd")
 	ec.InitialClusterToken = clusterToken
 	ec.AutoCompactionMode, ec.AutoCompactionRetention = embed.CompactorModeRevision, historyKept
-	ec.CompactionBatchLimit = 250 // a compaction reads every key, and writes wait for each batch
+	ec.SnapshotCount, ec.MaxWalFiles = snapshotEvery, 0 // see purgeWAL
+	ec.CompactionBatchLimit = 250                       // a compaction reads every key, and writes wait for each batch
 	ec.BackendBatchInterval = cmp.Or(c.batch, batch)
 	ec.TickMs, ec.ElectionMs = uint(election/ticks/time.Millisecond), uint(election/time.Millisecond)
 	ec.QuotaBackendBytes = spaceMax

@@ -51,6 +51,7 @@ type memberState struct {
 	unwanted    int         // consecutive checks in which it was a learner that Config.MayJoin refused
 	learnerSeen time.Time   // when the cluster last had no learner or a responding one
 	store       fs.FileInfo // the store file when space was last preallocated
+	purged      time.Time   // when the write-ahead log was last purged
 }
 
 // run runs until the log is closed.
@@ -112,6 +113,12 @@ func (m *monitor) checkMember(s *session) {
 		}
 		m.settled = m.settled || m.advanceMembership(s)
 		m.removeDeadLearner(s)
+	}
+	if time.Since(m.purged) >= purgeEvery {
+		m.purged = time.Now()
+		if _, err := s.purgeWAL(); err != nil {
+			l.logger.Warn("control log: cannot delete old files of the write-ahead log", "error", err)
+		}
 	}
 	switch free, err := m.freeSpace(); {
 	case err != nil:

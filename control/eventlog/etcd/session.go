@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +24,8 @@ type session struct {
 	dialer *dialer                // nil if embedded
 	fatal  atomic.Pointer[string] // the embedded etcd's fatal error; nil if there was none
 	ended  atomic.Bool            // close has been called
+
+	purging sync.Mutex // serializes purgeWAL
 
 	endpoints []string // of the remote servers; nil if embedded
 	trusted   string   // the content of the CA file when the session started; empty if it uses no TLS

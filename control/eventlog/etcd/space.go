@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -60,16 +61,16 @@ func (l *Log) Usage(ctx context.Context, visit func(stream rotunda.RoomID, table
 	return err
 }
 
-// Compact discards the history of overwritten values and defragments this node's store file. This node's member is
-// blocked while the live data is copied. A log that had reached its quota accepts appends again once all control nodes
-// are below it.
+// Compact discards the history of overwritten values and defragments this node's store file, so that none of this member's files has a
+// deleted value afterwards. The member is blocked while the live data is copied. A log that had reached its quota accepts appends again
+// once all control nodes are below it.
 func (l *Log) Compact(ctx context.Context) (before, after int64, err error) {
 	s := l.session.Load()
 	if s.server == nil {
 		return 0, 0, ErrNotControlNode
 	}
 	before = l.Space().Size
-	client := s.client
+	client, began := s.client, time.Now()
 	now, err := client.Get(ctx, prefix+"ping")
 	if err == nil {
 		_, err = client.Compact(ctx, now.Header.Revision, clientv3.WithCompactPhysical())
@@ -82,10 +83,10 @@ func (l *Log) Compact(ctx context.Context) (before, after int64, err error) {
 		return 0, 0, fmt.Errorf("%w: defragment: %w", eventlog.ErrUnavailable, err)
 	}
 	space := l.Space()
-	if space.Size >= space.Quota {
-		return before, space.Size, nil
+	if space.Size < space.Quota {
+		err = s.clearSpaceAlarm(ctx)
 	}
-	return before, space.Size, s.clearSpaceAlarm(ctx)
+	return before, space.Size, errors.Join(err, l.scrubFiles(ctx, s, began))
 }
 
 // clearSpaceAlarm clears this member's NOSPACE alarm.
