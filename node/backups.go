@@ -5,13 +5,15 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
+	"sync"
 	"time"
 
 	"rotunda"
 	"rotunda/control/audit"
+	"rotunda/control/eventlog/etcd"
 	"rotunda/node/backup"
 	"rotunda/node/config"
+	"rotunda/node/env"
 	"rotunda/node/internal/disk"
 )
 
@@ -65,7 +67,44 @@ func (n adminNode) BackUp(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// runBackups imports the avatars of a restore, and then writes the scheduled backups until ctx ends.
+// localBackups returns the writer of this node's local backups, or nil if the node keeps none. The disk of an autoscaled node does not last.
+func (n *Node) localBackups(log env.Log) *backup.Local {
+	stored, ok := log.(*etcd.Log)
+	if !ok || n.certs.Identity().Autoscaled() {
+		return nil
+	}
+	return &backup.Local{
+		Describe: n.describeBackup, Build: n.opts.Build.ID(), Log: stored, Cores: n.permanentCores, KeysChanged: n.shared.KeysChanged,
+		Disks: n.env.Disks, Logger: n.logger, Report: func(problems []string) { n.localBackupWarnings.Store(&problems) },
+	}
+}
+
+// permanentCores counts the nodes that keep local backups, including those that are missing.
+func (n *Node) permanentCores() (count int) {
+	for _, m := range n.members.List() {
+		if !m.Edge && !m.Ephemeral && !n.Removed(m.ID) {
+			count++
+		}
+	}
+	return count
+}
+
+// backUpBeforeStart backs up a log from a release without local backups, before this release changes it.
+func (n *Node) backUpBeforeStart(ctx context.Context, log env.Log) {
+	if local, empty := n.localBackups(log), n.logStart.empty.Load(); local != nil && empty != nil && !*empty {
+		local.BeforeStart(ctx)
+	}
+}
+
+// oneMachineProblem says if the loss of this machine would destroy the log and all of its backups.
+func (n *Node) oneMachineProblem() string {
+	if !n.Started() || n.localBackupWarnings.Load() == nil || len(n.cfg.Log.Endpoints) > 0 || n.permanentCores() > 1 || n.backsUpElsewhere.Load() {
+		return ""
+	}
+	return "all copies of the mesh's keys and rooms are on this machine: add a core node, or send backups elsewhere (backup.to)"
+}
+
+// runBackups imports the avatars of a restore, and then writes the local and the scheduled backups until ctx ends.
 func (n *Node) runBackups(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
@@ -81,10 +120,19 @@ func (n *Node) runBackups(ctx context.Context) error {
 		Removed: func(id rotunda.NodeID) bool { return n.shared.Removed(id) && n.shared.Settled() },
 		Config:  func() config.Config { return n.settings.Load().cfg }, Network: n.env.Network, Disks: n.env.Disks,
 		Describe: n.describeBackup, Data: n.writeData, KeysChanged: n.shared.KeysChanged, Metrics: n.metrics, Logger: n.logger,
-		Report: func(problems []string) { n.backupWarnings.Store(&problems) },
+		Report: func(problems []string) {
+			n.backupWarnings.Store(&problems)
+			n.backsUpElsewhere.Store(backup.Elsewhere(n.settings.Load().cfg, n.env.Disks))
+		},
 	}
 	if backup.Generated(n.cfg.Data) {
 		schedule.Duty, schedule.Members = n.services.Load().log.Table(backup.Stream), n.members.List
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	if local := n.localBackups(n.services.Load().log); local != nil {
+		schedule.Log = local.Log
+		running.Go(func() { local.Run(ctx) })
 	}
 	schedule.Run(ctx)
 	return nil
@@ -95,12 +143,15 @@ func (n *Node) checkRestored(ctx context.Context) error {
 	return backup.CheckFirstStart(ctx, n.env.Network, n.cfg.Data, func() error { return n.unique.Await(ctx, true) })
 }
 
-// backupProblems says if the last scheduled backup failed, is incomplete or is overdue, whichever node is on duty.
-func (n *Node) backupProblems() []string {
-	if warnings := n.backupWarnings.Load(); warnings != nil {
-		return slices.Clone(*warnings)
+// backupProblems returns the problems of the local backups, and says if the last scheduled one failed, is incomplete or is overdue,
+// whichever node is on duty.
+func (n *Node) backupProblems() (all []string) {
+	for _, warnings := range []*[]string{n.localBackupWarnings.Load(), n.backupWarnings.Load()} {
+		if warnings != nil {
+			all = append(all, *warnings...)
+		}
 	}
-	return nil
+	return all
 }
 
 // Removed implements feature.Node.

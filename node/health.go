@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -67,6 +68,7 @@ func (n *Node) registerProblems() {
 	})
 	l.Register(problem.Settings, n.shared.Problems)
 	l.Register(problem.Backup, n.backupProblems)
+	l.RegisterOne(problem.OneMachine, n.oneMachineProblem)
 }
 
 func (n *Node) registerLogProblems() {
@@ -113,9 +115,11 @@ func (n adminNode) Readiness() admin.Readiness {
 	cause, description := n.unready(time.Now())
 	if cause == "" {
 		c := n.condition()
+		// Scripts wait for a readiness check without remarks, which a mesh of one node would never pass.
+		degraded := slices.DeleteFunc(slices.Clone(c.Problems), func(p problem.Problem) bool { return p.Kind == problem.OneMachine })
 		return admin.Readiness{
-			Node: n.cfg.ID, Ready: true, Problems: c.Problems, Degraded: c.Degraded, Unhealthy: c.Unhealthy, LosingAudio: c.LosingAudio,
-			Unreachable: n.unreachable(),
+			Node: n.cfg.ID, Ready: true, Problems: c.Problems, Degraded: strings.Join(problem.Texts(degraded), "; "), Unhealthy: c.Unhealthy,
+			LosingAudio: c.LosingAudio, Unreachable: n.unreachable(),
 		}
 	}
 	if gossip := n.mesh.GossipProblem(); !strings.Contains(description, gossip) {

@@ -117,10 +117,13 @@ type Node struct {
 	logAtRisk atomic.Pointer[string]   // see logRisk
 	services  atomic.Pointer[services] // nil until the control log is open
 
-	control        atomic.Pointer[[]config.ControlNode] // the members of a growing log; nil until they have been read
-	expiries       atomic.Pointer[[]tlsreload.Expiry]
-	logDistance    atomic.Pointer[logDistance]
-	backupWarnings atomic.Pointer[[]string]
+	control     atomic.Pointer[[]config.ControlNode] // the members of a growing log; nil until they have been read
+	expiries    atomic.Pointer[[]tlsreload.Expiry]
+	logDistance atomic.Pointer[logDistance]
+
+	backupWarnings      atomic.Pointer[[]string]
+	localBackupWarnings atomic.Pointer[[]string] // nil if this node keeps no local backups
+	backsUpElsewhere    atomic.Bool              // see backup.Elsewhere
 }
 
 // New reads the files and opens the sockets specified in cfg, so that errors are reported before Run. cfg

@@ -279,7 +279,7 @@ groups:
           runbook: docs/runbooks/RotundaBackupOld.md
       # One ticket for each kind, because many problems affect all nodes at once.
       - alert: RotundaProblem
-        expr: count by (kind) (max by (instance, kind) (max_over_time(rotunda_problems[1m])) > 0)
+        expr: count by (kind) (max by (instance, kind) (max_over_time(rotunda_problems{kind!="one_machine"}[1m])) > 0)
         for: 10m
         labels: {severity: ticket}
         annotations:

@@ -37,6 +37,7 @@ const (
 	Maintenance    Kind = "maintenance"
 	Budget         Kind = "budget"
 	Backup         Kind = "backup"
+	OneMachine     Kind = "one_machine"
 	// Other is the kind of the problems of earlier releases, which send only texts.
 	Other Kind = "other"
 )
@@ -44,7 +45,7 @@ const (
 // Kinds lists the kinds that a node reports, beginning with what users experience.
 var Kinds = []Kind{
 	Stalled, Unhealthy, Audio, Isolated, LogSplit, LogUnavailable, LogStorage, LogAtRisk, DNS, LinkDown, Capacity, LinkImpaired, Settings,
-	HTTPS, Certificate, Expiry, Clock, Gossip, Dependency, Webhook, Maintenance, Budget, Backup,
+	HTTPS, Certificate, Expiry, Clock, Gossip, Dependency, Webhook, Maintenance, Budget, Backup, OneMachine,
 }
 
 // Problem is something that an operator should fix.

@@ -8,12 +8,16 @@
 //	file/N        the file About.Files[N], which is outside the data directory
 //	summary.json  the SHA-256 of the names and contents of all other entries, and what the backup lacks
 //
+// A partial backup has only the keys, the configuration and the log. Every core node keeps some on its own disk (Local), and a Schedule
+// writes one between its whole backups.
+//
 // Nothing is restored from an archive before its summary has been checked. The types are not safe for concurrent use.
 package backup
 
 import (
 	"archive/tar"
 	"bufio"
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -21,6 +25,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"io/fs"
 	"strings"
 
 	"filippo.io/age"
@@ -36,7 +41,8 @@ const (
 )
 
 const (
-	format = 1
+	// format is that of a whole backup. A partial one has no avatars and no recordings, and its restore leaves those on the disk in place.
+	format, partialFormat = 1, 2
 	// pieceSize is the size of a stream's entries. entryMax bounds any entry; the largest file is a GeoIP database.
 	pieceSize, entryMax = 4 << 20, 512 << 20
 	// omissionsMax bounds the lines of a summary.
@@ -192,11 +198,11 @@ type Reader struct {
 	sum   hash.Hash
 }
 
-// decrypt returns the plain text of a backup. keys is the content of a key file, or empty.
-func decrypt(in io.Reader, keys string) (*bufio.Reader, error) {
+// decrypt returns the plain text of a backup. keys is the content of a key file, or empty. With keys, only a trusted backup may be unencrypted.
+func decrypt(in io.Reader, keys string, trusted bool) (*bufio.Reader, error) {
 	buffered := bufio.NewReader(in)
 	if start, _ := buffered.Peek(len(ageMagic)); string(start) != ageMagic {
-		if keys != "" {
+		if keys != "" && !trusted {
 			return nil, errors.New("--key: the backup is not encrypted, so someone else may have written it; if you trust it, omit --key")
 		}
 		return buffered, nil
@@ -224,7 +230,7 @@ func NewReader(in io.Reader) (*Reader, error) {
 	if err != nil || name != aboutEntry || json.Unmarshal(data, &r.About) != nil {
 		return nil, errors.New("this is not a backup from `rotunda backup` or `rotunda log backup`; if it is compressed, decompress it first")
 	}
-	if r.About.Format != format {
+	if r.About.Format != format && r.About.Format != partialFormat {
 		return nil, fmt.Errorf("the backup has format %d: restore it with version %s or later", r.About.Format, r.About.Version)
 	}
 	addToSum(r.sum, name, data)
@@ -243,6 +249,25 @@ func (r *Reader) next() (name string, data []byte, err error) {
 		return "", nil, fmt.Errorf("%w: %v", ErrDamaged, err)
 	}
 	return h.Name, data, nil
+}
+
+// log returns the generated CA, if the archive has one, and the backup of the control log, which has its own checksum.
+func (r *Reader) log() (ca []byte, log io.Reader, err error) {
+	name, data := "", []byte(nil)
+	for name != LogEntry {
+		if name, data, err = r.next(); err != nil {
+			return nil, nil, err
+		} else if name == DataPrefix+generatedCA {
+			ca = data
+		}
+	}
+	return ca, io.MultiReader(bytes.NewReader(data), &partReader{get: func(string) ([]byte, error) {
+		name, data, err := r.next()
+		if err == nil && name != LogEntry {
+			return nil, fs.ErrNotExist
+		}
+		return data, err
+	}}), nil
 }
 
 // Each calls visit with each entry. The entries are known to be intact only when Each returns no error.

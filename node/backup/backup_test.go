@@ -108,8 +108,7 @@ func TestRestoreCarriesOverNewerEvents(t *testing.T) {
 	must(0, errors.Join(old.Backup(ctx, stream), stream.Flush(), w.Close(), old.Close(), disk.Close()))
 
 	notes := strings.Join(must(restore(t, Restore{Data: data}, b.Bytes())).Notes, " ")
-	wantError(t, errors.New(notes), "1 room were carried over", "1 room on this disk were not",
-		"cut passages, withdrawn voices and replays that were made private")
+	wantError(t, errors.New(notes), "1 room were carried over", "1 room in the log on this disk were not", "repeat erasures, deletions, cuts")
 	restored := open(data)
 	defer restored.Close()
 	rows := must(restored.Table(control.ArchiveStream).Get(ctx, "published/ada/1/cut", "room/cut/", "room/other/"))
@@ -128,7 +127,7 @@ func TestBadRestoreChangesNothing(t *testing.T) {
 	shared, _, sharedKey := sample(t, config.ControlNode{ID: "a"}, config.ControlNode{ID: "b", Client: "127.0.0.1:1"})
 	other, _, err := NewKey()
 	must(0, err)
-	plain := must(io.ReadAll(must(decrypt(bytes.NewReader(archive), key))))
+	plain := must(io.ReadAll(must(decrypt(bytes.NewReader(archive), key, false))))
 	write(t, filepath.Join(about.Data, "mesh", "ca.key"), "in use")
 	for _, c := range []struct {
 		archive   []byte

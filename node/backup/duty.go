@@ -68,6 +68,7 @@ type duty struct {
 	nodes atomic.Pointer[[]rotunda.NodeID] // lease.Nodes; nil without Schedule.Duty
 
 	keysChanged time.Time // see Schedule.KeysChanged
+	updated     int64     // the version of the log in the last update; owned by the writer
 
 	// The rest is owned by run.
 	status  status

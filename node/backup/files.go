@@ -6,11 +6,16 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"rotunda/control/atomicfile"
 )
+
+// files makes this package's changes to the disk durable.
+var files = new(atomicfile.Disk)
 
 // writeFile writes and syncs a private file, and creates its directories. mode is os.O_TRUNC or os.O_APPEND.
 func writeFile(path string, content io.Reader, mode int) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+	if err := files.MakeDir(filepath.Dir(path)); err != nil {
 		return err
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|mode, 0o600)
@@ -18,13 +23,13 @@ func writeFile(path string, content io.Reader, mode int) error {
 		return err
 	}
 	_, err = io.Copy(f, content)
-	return errors.Join(err, f.Sync(), f.Close())
+	return errors.Join(err, files.Sync(f), f.Close(), files.SyncDir(filepath.Dir(path)))
 }
 
 // move moves a file or a directory, and merges a directory into one that exists. A mount point or a symbolic link to a directory stays in
 // place, and only its content moves.
 func move(from, to string) error {
-	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
+	if err := files.MakeDir(filepath.Dir(to)); err != nil {
 		return err
 	}
 	own, err := os.Lstat(from)
@@ -33,8 +38,10 @@ func move(from, to string) error {
 	}
 	target, err := os.Stat(from)
 	isDir := err == nil && target.IsDir()
-	if (!isDir || own.IsDir()) && os.Rename(from, to) == nil {
-		return nil
+	if !isDir || own.IsDir() {
+		if err := files.Move(from, to); !errors.As(err, new(*os.LinkError)) { // if the rename itself has failed, the content is copied
+			return err
+		}
 	}
 	if !isDir {
 		f, err := os.Open(from)

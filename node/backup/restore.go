@@ -47,6 +47,8 @@ type Restore struct {
 	// DefaultConfig is a file that the node would read if it existed. It is moved aside if the backup's node had no configuration file.
 	DefaultConfig string
 	Network       network.Network
+	// Origin is the place of the backup, where later backups may be. It may be the zero value.
+	Origin Origin
 }
 
 // Report is the outcome of a restore.
@@ -190,16 +192,19 @@ func (r Restore) answers(ctx context.Context, address string) bool {
 
 // survivesRestore reports whether a restore leaves an entry of the data directory in place.
 func survivesRestore(name string) bool {
-	return name == stagingDir || name == "lost+found" || name == "backups" || strings.HasPrefix(name, asidePrefix)
+	return name == stagingDir || name == "lost+found" || name == "backups" || name == localDir || strings.HasPrefix(name, asidePrefix)
 }
 
 // Install moves the staged files into place. It deletes nothing: what is in the way is moved aside. A backup of the log alone replaces
-// nothing else.
+// nothing else, and a partial one replaces only what it has.
 func (s *Staged) Install(ctx context.Context) error {
 	if err := s.carryOver(ctx); err != nil {
 		return err
 	}
-	a, staging, whole := s.About, s.dir, s.archive != nil
+	if err := s.dropKeptKeys(); err != nil {
+		return err
+	}
+	a, staging, whole := s.About, s.dir, s.archive != nil && s.About.Format == format
 	aside := filepath.Join(a.Data, asidePrefix+time.Now().UTC().Format("20060102T150405.000Z"))
 	entries, err := os.ReadDir(a.Data)
 	for _, e := range entries {
@@ -221,7 +226,7 @@ func (s *Staged) Install(ctx context.Context) error {
 		}
 	}
 	for i, name := range a.Files {
-		if whole {
+		if s.archive != nil && !s.keeps(name) {
 			s.restoreFile(filepath.Join(staging, filePrefix, strconv.Itoa(i)), name, aside)
 		}
 	}
@@ -229,6 +234,23 @@ func (s *Staged) Install(ctx context.Context) error {
 		s.note("What was on this machine before is in %s. Delete it when you no longer need it.", aside)
 	}
 	return nil
+}
+
+// keeps reports whether the restore leaves an existing key or configuration in place. A partial backup does if the machine is still the same
+// node of the same mesh, because the files on the disk are at least as new.
+func (s *Staged) keeps(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil && s.About.Format == partialFormat && s.r.Host == "" && s.sameCA
+}
+
+// dropKeptKeys removes from the staged files those that the restore keeps on the disk.
+func (s *Staged) dropKeptKeys() (err error) {
+	for _, name := range ownData {
+		if name != MembersFile && s.keeps(filepath.Join(s.About.Data, name)) { // the members belong to the log
+			err = errors.Join(err, os.RemoveAll(s.path(DataPrefix, name)))
+		}
+	}
+	return err
 }
 
 // restoreFile puts a staged file at its original path. If that fails, as on a read-only mount, it keeps the file in the data directory.

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -15,27 +16,46 @@ const (
 	retryAfter = 10 * time.Minute
 )
 
-// stored identifies a scheduled backup.
+// kind is the end of a stored backup's name.
+type kind string
+
+const (
+	regular kind = ""
+	// update is a partial backup that a Schedule writes between its whole ones. A restore takes the newer events from it.
+	update kind = ".update"
+	// beforeUpgrade is the last local backup of an earlier build, and lostLog is the last one of a log that an empty one has replaced.
+	beforeUpgrade kind = ".before-upgrade" + nameSuffix
+	lostLog       kind = ".lost-log" + nameSuffix
+)
+
+// stored identifies a scheduled or local backup.
 type stored struct {
 	node       rotunda.NodeID
 	at         time.Time
+	kind       kind
 	incomplete bool // it can be restored, but lacks some data
 }
 
 // name returns the name under which the backup is written, before it is known to be incomplete.
 func (b stored) name() string {
-	return string(b.node) + "_" + b.at.UTC().Format(timeLayout) + nameSuffix
+	return string(b.node) + "_" + b.at.UTC().Format(timeLayout) + cmp.Or(string(b.kind), nameSuffix)
 }
 
 // parseName is the inverse of stored.name. It also accepts incompleteSuffix.
 func parseName(name string) (b stored, ok bool) {
-	stem, incomplete := strings.CutSuffix(name, incompleteSuffix)
-	if !incomplete {
-		stem, ok = strings.CutSuffix(name, nameSuffix)
-	}
-	id, stamp, _ := strings.Cut(stem, "_")
+	id, rest, _ := strings.Cut(name, "_")
+	stamp, _, _ := strings.Cut(rest, ".")
 	at, err := time.Parse(timeLayout, stamp)
-	return stored{rotunda.NodeID(id), at, incomplete}, err == nil && at.Format(timeLayout) == stamp && (ok || incomplete)
+	switch suffix := rest[len(stamp):]; kind(suffix) {
+	case nameSuffix, incompleteSuffix:
+		b.incomplete = suffix == incompleteSuffix
+	case update, beforeUpgrade, lostLog:
+		b.kind = kind(suffix)
+	default:
+		return b, false
+	}
+	b.node, b.at = rotunda.NodeID(id), at
+	return b, err == nil && at.Format(timeLayout) == stamp
 }
 
 // history lists backups, the newest first.
@@ -87,4 +107,21 @@ func (h history) cutoff(count int) time.Time {
 	}
 	kept := h.kept(count)
 	return kept[len(kept)-1].at
+}
+
+// of returns the backups of one kind.
+func (h history) of(k kind) history { return historyOf(h, func(b stored) bool { return b.kind == k }) }
+
+// daily returns the newest backup, and the first one of each day that is not older than dailyFor.
+func (h history) daily(now time.Time) (kept history) {
+	for i, b := range h {
+		if first := i == len(h)-1 || !sameDay(b.at, h[i+1].at); i == 0 || first && now.Sub(b.at) < dailyFor {
+			kept = append(kept, b)
+		}
+	}
+	return kept
+}
+
+func sameDay(a, b time.Time) bool {
+	return a.Truncate(24 * time.Hour).Equal(b.Truncate(24 * time.Hour))
 }

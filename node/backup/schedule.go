@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,9 +30,11 @@ const (
 	futureMax = 5 * time.Minute
 	// abandonedAfter is the age at which another node's unfinished backup is deleted. That node may still be writing a younger one.
 	abandonedAfter = 24 * time.Hour
+	// updateEvery is how often the writer stores an update if the log has changed. It leaves time for a retry within the hour.
+	updateEvery = 30 * time.Minute
 )
 
-// Schedule writes backups to backup.to. Every field is required, except Duty, Members, Removed and KeysChanged.
+// Schedule writes backups to backup.to. Every field is required, except Duty, Members, Removed, Log and KeysChanged.
 type Schedule struct {
 	Config func() config.Config // returns the configuration of the last reload
 	// Duty is the table of Stream, in which nodes with the same destination elect a writer. Without it, the node writes its own backups.
@@ -42,6 +45,7 @@ type Schedule struct {
 	Disks    disk.Disks
 	Describe func() About
 	Data     func(context.Context, *Writer) error // adds the log and the recordings
+	Log      Log                                  // the source of updates
 	Report   func(problems []string)
 	Metrics  *metrics.Set
 	Logger   *slog.Logger
@@ -124,7 +128,7 @@ func (d *duty) step(ctx context.Context, s *status, starting func()) (due time.T
 	if err != nil {
 		return due, err
 	}
-	every, keep, h := d.cfg.Backup.Interval(), d.cfg.Backup.Kept(), historyOf(all, d.covers)
+	every, keep, h := d.cfg.Backup.Interval(), d.cfg.Backup.Kept(), historyOf(all, d.covers).of(regular)
 	if last := h.lastComplete().at; last.After(s.Last) {
 		s.Last = last
 	}
@@ -136,13 +140,14 @@ func (d *duty) step(ctx context.Context, s *status, starting func()) (due time.T
 		if s.Problem = ""; h[0].incomplete {
 			s.Problem = "the last backup is incomplete: `rotunda restore --check` lists what it lacks"
 		}
-		return due, nil
+		return d.update(ctx, to, historyOf(all, d.covers), due)
 	}
 	starting()
 	// A crash may have left an unfinished backup, whose space is needed now. The second call of prune reports a failure.
 	_ = to.prune(ctx, func(b stored) bool { return b.node == d.cfg.ID && !history(all).has(b) })
 	written, missing, err := d.write(ctx, to)
 	if err != nil {
+		_, _ = d.update(ctx, to, historyOf(all, d.covers), due) // an update is much smaller, so it may succeed
 		return due, err
 	}
 	h = append(history{written}, h...)
@@ -158,7 +163,29 @@ func (d *duty) step(ctx context.Context, s *status, starting func()) (due time.T
 	} else if err != nil {
 		s.Problem = fmt.Sprintf("%s cannot delete old backups from %s: %v", d.cfg.ID, d.cfg.Backup.To, err)
 	}
-	return kept.due(every, keep), nil
+	return d.update(ctx, to, kept, kept.due(every, keep))
+}
+
+// update writes an update if one is due after the backups in h, and deletes the earlier ones. It returns the time of the next step.
+func (d *duty) update(ctx context.Context, to store, h history, backupDue time.Time) (next time.Time, err error) {
+	if d.Log == nil || len(h) == 0 {
+		return backupDue, nil
+	}
+	if next = h[0].at.Add(updateEvery); time.Now().Before(next) {
+		return slices.MinFunc([]time.Time{next, backupDue}, time.Time.Compare), nil
+	}
+	next = slices.MinFunc([]time.Time{time.Now().Add(updateEvery), backupDue}, time.Time.Compare)
+	version, err := logVersion(ctx, d.Log)
+	if err != nil || version == d.updated {
+		return next, err
+	}
+	about := d.Describe()
+	b := stored{node: about.Node, at: about.Taken.Truncate(time.Second), kind: update}
+	if err := to.put(ctx, b.name(), func(out io.Writer) (bool, error) { return false, writePartial(ctx, out, about, d.Log) }); err != nil {
+		return next, err
+	}
+	d.updated = version
+	return next, to.prune(ctx, func(old stored) bool { return old.kind == update && old.at.Before(b.at) && d.covers(old) })
 }
 
 // write writes one backup, and returns what it lacks.
@@ -187,14 +214,20 @@ func (d *duty) write(ctx context.Context, to store) (b stored, missing []string,
 
 // checkSpace returns an error if size more bytes in the backup directory would take space that the log or the recordings need.
 func (d *duty) checkSpace(size int64) error {
-	free, total := d.Disks.Space(d.cfg.Backup.To)
-	if !disk.NearlyFull(free-size, total) {
-		return nil
-	}
-	for _, name := range []string{"", "log", "recordings"} {
-		if _, other := d.Disks.Space(filepath.Join(d.cfg.Data, name)); other == total { // a file system of another size is another one
-			return errors.New("the disk is nearly full, and the log and the recordings need the rest: free space, or set backup.to to another disk")
-		}
+	if free, total := d.Disks.Space(d.cfg.Backup.To); disk.NearlyFull(free-size, total) && !Elsewhere(d.cfg, d.Disks) {
+		return errors.New("the disk is nearly full, and the log and the recordings need the rest: free space, or set backup.to to another disk")
 	}
 	return nil
+}
+
+// Elsewhere reports whether the scheduled backups go to the bucket, or to a file system that has none of the node's data.
+func Elsewhere(cfg config.Config, disks disk.Disks) bool {
+	if cfg.Backup.To == "" || cfg.Backup.To == config.BackupToBucket {
+		return cfg.Backup.To != ""
+	}
+	_, total := disks.Space(cfg.Backup.To)
+	return !slices.ContainsFunc([]string{"", "log", "recordings"}, func(name string) bool {
+		_, other := disks.Space(filepath.Join(cfg.Data, name))
+		return other == total // a file system of another size is another one
+	})
 }

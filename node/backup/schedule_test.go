@@ -160,7 +160,7 @@ func TestFormerWriterKeepsItsBackupsUntilTheyAreReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newTestNode(t, "a", t.TempDir(), nil)
 		write(t, filepath.Join(a.cfg.Backup.To, stored{node: "a", at: time.Now()}.name()), "")
-		complete, incomplete := stored{"b", time.Now().Add(time.Hour), false}, stored{"b", time.Now().Add(2 * time.Hour), true}
+		complete, incomplete := stored{node: "b", at: time.Now().Add(time.Hour)}, stored{node: "b", at: time.Now().Add(2 * time.Hour), incomplete: true}
 		d := duty{Schedule: a.Schedule, cfg: a.cfg}
 		for _, h := range []history{{complete}, {incomplete, incomplete}, {incomplete, complete}} {
 			a.want("", "a_0000")
@@ -205,13 +205,13 @@ func TestBucket(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 	}
-	_, _, err := Newest(t.Context(), b, Choice{})
+	_, err := OpenNewest(t.Context(), b, Choice{})
 	wantError(t, err, "--node", `"a" (2000-01-03`)
-	if name, _, err := Newest(t.Context(), b, Choice{AnyNode: true}); name != names[2] {
-		t.Errorf("Newest = %s, %v, want %s", name, err, names[2])
+	if o, err := OpenNewest(t.Context(), b, Choice{AnyNode: true}); o.Name != names[2] {
+		t.Errorf("OpenNewest = %s, %v, want %s", o.Name, err, names[2])
 	}
-	if name, r, err := Newest(t.Context(), b, Choice{Node: "a", Complete: true}); err != nil || !bytes.Equal(must(io.ReadAll(r)), content) {
-		t.Errorf("Newest = %s, %v, want the second backup whole", name, err)
+	if o, err := OpenNewest(t.Context(), b, Choice{Node: "a", Complete: true}); err != nil || !bytes.Equal(must(io.ReadAll(o)), content) {
+		t.Errorf("OpenNewest = %s, %v, want the second backup whole", o.Name, err)
 	}
 
 	// Retention covers the former node a, but neither its upload in progress nor the member b, which has its own schedule.

@@ -28,6 +28,7 @@ type Staged struct {
 	plain   *bufio.Reader
 	archive *Reader  // nil for a backup of the log alone
 	dir     string   // holds the entries under their names
+	sameCA  bool     // the backup's generated CA, if it has one, is that of the data directory
 	configs []string // the entries that a node could read as its configuration
 }
 
@@ -42,8 +43,8 @@ func (s *Staged) note(format string, args ...any) {
 
 // open reads the beginning of a backup.
 func (r Restore) open(in io.Reader) (s *Staged, err error) {
-	s = &Staged{r: r}
-	if s.plain, err = decrypt(in, r.Keys); err != nil {
+	s = &Staged{r: r, sameCA: true}
+	if s.plain, err = decrypt(in, r.Keys, false); err != nil {
 		return nil, err
 	}
 	if start, err := s.plain.Peek(64); err != nil && err != io.EOF {
@@ -69,7 +70,7 @@ func (r Restore) open(in io.Reader) (s *Staged, err error) {
 
 // unpack writes the entries to s.dir, and verifies the checksum. With skipAudio, it only counts the recordings.
 func (s *Staged) unpack(skipAudio bool) (err error) {
-	if err := os.MkdirAll(s.path(DataPrefix), 0o700); err != nil {
+	if err := files.MakeDir(s.path(DataPrefix)); err != nil {
 		return err
 	}
 	if s.archive == nil {
@@ -97,6 +98,7 @@ func (s *Staged) unpack(skipAudio bool) (err error) {
 	if s.Recordings = len(recordings); err != nil {
 		return err
 	}
+	s.sameCA = !Generated(s.path(DataPrefix)) || sameContent(s.path(DataPrefix, generatedCA), filepath.Join(s.About.Data, generatedCA))
 	return s.review()
 }
 
@@ -139,7 +141,7 @@ func (s *Staged) review() error {
 			s.configs = append(s.configs, entry)
 		}
 		ours := within(s.About.Data, name) || within(filepath.Dir(s.r.DefaultConfig), name)
-		if !ours && !sameContent(s.path(entry), name) {
+		if !ours && !sameContent(s.path(entry), name) && !s.keeps(name) {
 			risk("write the file %q", name)
 		}
 	}
@@ -210,7 +212,7 @@ func (s *Staged) stageLog(ctx context.Context, load bool) error {
 		return err
 	}
 	if !load && (a.External || !a.Grow && !slices.ContainsFunc(a.Control, func(c config.ControlNode) bool { return c.ID == a.Node })) {
-		return os.Rename(file.Name(), s.path(DataPrefix, keptLog))
+		return files.Move(file.Name(), s.path(DataPrefix, keptLog))
 	} else if !load {
 		return nil
 	}

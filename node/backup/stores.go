@@ -12,10 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
-	"rotunda"
-	"rotunda/control/atomicfile"
 	"rotunda/node/bucket"
 )
 
@@ -25,6 +22,8 @@ type store interface {
 	put(ctx context.Context, name string, write func(io.Writer) (incomplete bool, err error)) error
 	// list returns the finished backups.
 	list(ctx context.Context) ([]stored, error)
+	// open returns the content of a finished backup.
+	open(ctx context.Context, b stored) (io.ReadCloser, error)
 	// prune deletes the backups, finished or not, for which doomed returns true.
 	prune(ctx context.Context, doomed func(stored) bool) error
 }
@@ -38,7 +37,7 @@ type directory struct {
 const partialSuffix = ".partial"
 
 func (d directory) put(_ context.Context, name string, write func(io.Writer) (bool, error)) error {
-	if err := new(atomicfile.Disk).MakeDir(d.path); err != nil {
+	if err := files.MakeDir(d.path); err != nil {
 		return err
 	}
 	path := filepath.Join(d.path, name)
@@ -71,7 +70,7 @@ func WriteFile(path string, write func(io.Writer) error) error {
 
 // writeAndRename writes a temporary file, and renames it to the path that write returns.
 func writeAndRename(temporary string, write func(io.Writer) (path string, err error)) error {
-	return new(atomicfile.Disk).ReplaceFunc(temporary, func(f *os.File) (string, error) {
+	return files.ReplaceFunc(temporary, func(f *os.File) (string, error) {
 		out := bufio.NewWriter(f)
 		path, err := write(out)
 		return path, cmp.Or(err, out.Flush())
@@ -94,6 +93,17 @@ func (d directory) list(context.Context) (all []stored, err error) {
 		}
 	}
 	return all, err
+}
+
+func (d directory) pathOf(b stored) string {
+	if b.incomplete {
+		return filepath.Join(d.path, strings.TrimSuffix(b.name(), nameSuffix)+incompleteSuffix)
+	}
+	return filepath.Join(d.path, b.name())
+}
+
+func (d directory) open(_ context.Context, b stored) (io.ReadCloser, error) {
+	return os.Open(d.pathOf(b))
 }
 
 func (d directory) prune(_ context.Context, doomed func(stored) bool) error {
@@ -170,42 +180,16 @@ func (b inBucket) list(ctx context.Context) (all []stored, err error) {
 	return all, err
 }
 
+func (b inBucket) open(ctx context.Context, s stored) (io.ReadCloser, error) {
+	return io.NopCloser(&partReader{get: func(part string) ([]byte, error) { return b.Get(ctx, bucketPrefix+s.name()+"/"+part) }}), nil
+}
+
 func (b inBucket) prune(ctx context.Context, doomed func(stored) bool) error {
 	_, err := b.Delete(ctx, bucketPrefix, func(key string) bool {
 		s, _, ok := parseKey(key)
 		return ok && doomed(s)
 	})
 	return err
-}
-
-// Choice selects among the backups in a bucket.
-type Choice struct {
-	Node     rotunda.NodeID // may be empty if only one node has backups there, or with AnyNode
-	AnyNode  bool
-	Complete bool // ignore incomplete backups
-}
-
-// Newest returns the name and the content of the newest backup in a bucket that matches c.
-func Newest(ctx context.Context, b *bucket.Bucket, c Choice) (name string, _ io.Reader, err error) {
-	all, err := inBucket{b}.list(ctx)
-	if err != nil {
-		return "", nil, err
-	}
-	h := historyOf(all, func(s stored) bool { return (c.Node == "" || s.node == c.Node) && (!c.Complete || !s.incomplete) })
-	var nodes []string
-	seen := map[rotunda.NodeID]bool{}
-	for _, s := range h {
-		if !seen[s.node] {
-			nodes, seen[s.node] = append(nodes, fmt.Sprintf("%q (%s)", s.node, s.at.Format(time.RFC3339))), true
-		}
-	}
-	if len(nodes) > 1 && !c.AnyNode {
-		return "", nil, fmt.Errorf("the bucket has backups of %s: choose with --node which of them this machine becomes", strings.Join(nodes, ", "))
-	} else if len(h) == 0 {
-		return "", nil, errors.New("the bucket has no such backup")
-	}
-	name = h[0].name()
-	return name, &partReader{get: func(part string) ([]byte, error) { return b.Get(ctx, bucketPrefix+name+"/"+part) }}, nil
 }
 
 // partReader joins objects. It ends at the first one that is missing; the archive detects if that is too early.

@@ -1,6 +1,8 @@
 package backup
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +14,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/eventlog/etcd"
 	"rotunda/node/config"
 	"rotunda/node/join"
 )
@@ -22,7 +25,7 @@ const MembersFile = "log-members.json"
 // ownData lists what a backup takes from the data directory as it is. The rest is the log, recordings, or can be recreated.
 var ownData = []string{join.Dir, "acme", renewedCert, MembersFile}
 
-const renewedCert = "renewed.crt"
+const renewedCert, generatedCA = "renewed.crt", join.Dir + "/" + config.AutoscaledCA
 
 // Generated reports whether a data directory belongs to a node that was started with --domain or an invitation.
 func Generated(data string) bool {
@@ -108,6 +111,29 @@ func (w *Writer) addFiles(a About) error {
 		}
 	}
 	return nil
+}
+
+// Log is the control log, as partial backups use it.
+type Log interface {
+	ID() string
+	Version(context.Context) (int64, error)
+	Restored(context.Context) (bool, error)
+	Backup(context.Context, io.Writer, ...etcd.Files) error
+}
+
+// writePartial writes a partial backup.
+func writePartial(ctx context.Context, out io.Writer, about About, log Log) error {
+	about.Format = partialFormat
+	w, err := NewWriter(out, about, about.Recipients)
+	if err != nil {
+		return err
+	}
+	if err := w.addFiles(about); err != nil {
+		return err
+	}
+	w.Note("This backup has the keys, the settings and the log. It has no recordings or avatars, and a restore leaves those on the disk in place.")
+	stream := w.Stream(LogEntry)
+	return cmp.Or(log.Backup(ctx, stream), stream.Flush(), w.Close(), ctx.Err())
 }
 
 // Complete copies the archive from a node's admin port to out, and adds the node's files. It encrypts the backup to the node's

@@ -49,6 +49,38 @@ func TestEveryFeatureSurvivesARestore(t *testing.T) {
 	m.Nth(0).WantRecovery(guest, key)
 }
 
+// A single node without any backup setting loses its log, and is started once without it.
+func TestEveryFeatureSurvivesByLocalBackups(t *testing.T) {
+	t.Parallel()
+	m := startRealNodes(t, 1, meshtest.AllowRecording, node.Features()...)
+	read, cfg := awaitEveryFeature(meshtest.UseEveryFeature(t, m)), m.Nth(0).Config()
+	before := read()
+	awaitHealth := func(text string) {
+		m.Await("the health check says: "+text, func() bool { return strings.Contains(m.Nth(0).AdminGet("/healthz").Body, text) })
+	}
+	awaitHealth("all copies")
+	m.Stop(m.Nth(0))
+	m.Restart(m.Nth(0)) // it writes a backup at once, which saves the test a pause
+	awaitHealth("all copies")
+	m.Stop(m.Nth(0))
+	noError(t, os.RemoveAll(filepath.Join(cfg.Data, "log")))
+	m.Restart(m.Nth(0))
+	awaitHealth("run `rotunda restore`")
+	m.Stop(m.Nth(0))
+	in, err := backup.OpenLocal(t.Context(), cfg.Data)
+	noError(t, err)
+	defer in.Close()
+	staged, err := backup.Restore{LocalData: cfg.Data, Origin: in}.Stage(t.Context(), in)
+	noError(t, err)
+	noError(t, staged.Install(t.Context()))
+	staged.Discard()
+	m.Restart(m.Nth(0))
+	wantSameReads(t, before, read())
+	if awaitHealth("all copies"); strings.Contains(m.Nth(0).AdminGet("/healthz").Body, "rotunda restore") {
+		t.Error("the restored node still asks for a restore")
+	}
+}
+
 // Both machines of a mesh are destroyed with their keys. The backup of the first has everything, although only the second had the
 // recording and the avatar.
 func TestEveryFeatureSurvivesTheLossOfAllMachines(t *testing.T) {

@@ -117,6 +117,17 @@ func (l *Log) Backup(ctx context.Context, w io.Writer, files ...Files) error {
 	return err
 }
 
+// Version returns a number that changes with each append to a stream, but not with changes of rows.
+func (l *Log) Version(ctx context.Context) (int64, error) {
+	resp, err := askWithin(ctx, l, scanAttemptTimeout, func(ctx context.Context) (*clientv3.GetResponse, error) {
+		return l.client().Get(ctx, headPrefix, append(clientv3.WithLastRev(), clientv3.WithKeysOnly())...)
+	})
+	if err != nil || len(resp.Kvs) == 0 {
+		return 0, err
+	}
+	return resp.Kvs[0].ModRevision, nil
+}
+
 // readBackup calls fn with every key and value. The backup is known to be valid only once readBackup returns nil.
 func readBackup(r io.Reader, fn func(key string, value []byte) error) error {
 	in := &hashingReader{r: bufio.NewReader(r), sum: sha256.New()}

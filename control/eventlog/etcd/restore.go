@@ -80,6 +80,12 @@ func (l *Log) Restore(ctx context.Context, r io.ReadSeeker, automatic ...rotunda
 	return job.skipped, job.finish(ctx)
 }
 
+// Restored reports whether the backup of another log has been restored into this one.
+func (l *Log) Restored(ctx context.Context) (bool, error) {
+	found, _, err := l.look(ctx, span{from: restoredKey})
+	return err == nil && len(found[0]) > 0, err
+}
+
 // restore is one call of Restore.
 type restore struct {
 	log       *Log

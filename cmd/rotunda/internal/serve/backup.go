@@ -104,14 +104,18 @@ type restoreOptions struct {
 func newRestore(t *cli.Terminal) *cobra.Command {
 	var o restoreOptions
 	c := &cobra.Command{
-		Use:   "restore FILE|-|BUCKET_URL",
+		Use:   "restore [FILE|-|BUCKET_URL]",
 		Short: "Restore a backup on this machine, before its node starts",
 		Long: `Make this machine the node that a backup was taken from. The command checks the whole backup first. It moves
 whatever the machine already has into a directory below the data directory, and deletes nothing.
 
+  rotunda restore --service
   rotunda restore fra.backup --service
   rotunda restore fra.backup --key backup.key --check
   rotunda restore https://s3.example.org/rotunda/recordings --key backup.key
+
+Without an argument, it restores the log from the backups that every core node keeps in its data directory.
+Erasures, cuts, withdrawals and bans are carried over from later backups and from the log that it replaces.
 
 Use --check to test a backup on any machine. A real restore is refused while the original node is running. It needs
 --yes if the backup has paths outside the data directory and /etc/rotunda, or a command in its configuration.
@@ -121,8 +125,8 @@ AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from the variables of the record
 
 If other control nodes are running, the node gets the current log from them. A file from "rotunda log backup" is
 restored into the node that is configured on this machine. The exit status is 1 if anything is missing.`,
-		Args: cli.OneArgument,
-		RunE: func(c *cobra.Command, args []string) error { return restore(c.Context(), t, args[0], o) },
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error { return restore(c.Context(), t, args, o) },
 	}
 	cli.LocalFlags(c, &o.config, &o.data)
 	c.Flags().Lookup("data").Usage = "data directory (default: that of the backup's node)"
@@ -137,7 +141,7 @@ restored into the node that is configured on this machine. The exit status is 1 
 	return c
 }
 
-func restore(ctx context.Context, t *cli.Terminal, from string, o restoreOptions) error {
+func restore(ctx context.Context, t *cli.Terminal, args []string, o restoreOptions) error {
 	if o.service && cli.InContainer() {
 		return errNoService
 	}
@@ -158,11 +162,14 @@ func restore(ctx context.Context, t *cli.Terminal, from string, o restoreOptions
 			return fmt.Errorf("--key: %s is empty", o.key)
 		}
 	}
-	in, done, err := openBackup(ctx, t, from, local.Given().Recording, backup.Choice{Node: rotunda.NodeID(o.node), AnyNode: o.check, Complete: o.complete})
+	in, done, err := openBackup(ctx, t, args, local.Given(), backup.Choice{Node: rotunda.NodeID(o.node), AnyNode: o.check, Complete: o.complete})
 	if err != nil {
 		return err
 	}
 	defer done()
+	if r.Origin = in; len(args) == 0 || in.Name != args[0] {
+		fmt.Fprintf(t.Err, "Reading %s.\n", in.Name)
+	}
 	if o.check {
 		return checkBackup(ctx, t, r, in)
 	}
@@ -230,27 +237,28 @@ func checkBackup(ctx context.Context, t *cli.Terminal, r backup.Restore, in io.R
 	return printSummary(t, report.Summary)
 }
 
-// openBackup opens a file, standard input, or the newest backup in a bucket. store has the bucket's credentials, if any are configured.
-func openBackup(ctx context.Context, t *cli.Terminal, from string, store config.Recording, choice backup.Choice) (_ io.Reader, done func(), err error) {
-	if from == "-" {
-		return t.In, func() {}, nil
+// openBackup opens a file, standard input, the newest backup in a bucket, or a local backup if args is empty.
+func openBackup(ctx context.Context, t *cli.Terminal, args []string, local config.Config, choice backup.Choice) (in backup.Origin, done func(), err error) {
+	switch {
+	case len(args) == 0:
+		in, err = backup.OpenLocal(ctx, local.Data)
+	case args[0] == "-":
+		in = backup.Origin{ReadCloser: io.NopCloser(t.In), Name: "-"}
+	case !strings.HasPrefix(args[0], "https://") && !strings.HasPrefix(args[0], "http://"):
+		in, err = backup.OpenFile(args[0])
+	default:
+		store := local.Recording // it has the bucket's credentials, if any are configured
+		if store.Store = args[0]; store.StoreKeyID == "" {
+			store.StoreCredentials = cmp.Or(store.StoreCredentials, "environment")
+		}
+		b, err := store.OpenBucket(nil)
+		if err != nil {
+			return in, nil, err
+		}
+		if in, err = backup.OpenNewest(ctx, b, choice); err != nil {
+			b.Close()
+		}
+		return in, b.Close, err
 	}
-	if !strings.HasPrefix(from, "https://") && !strings.HasPrefix(from, "http://") {
-		f, err := os.Open(from)
-		return f, func() { f.Close() }, err
-	}
-	if store.Store = from; store.StoreKeyID == "" {
-		store.StoreCredentials = cmp.Or(store.StoreCredentials, "environment")
-	}
-	b, err := store.OpenBucket(nil)
-	if err != nil {
-		return nil, nil, err
-	}
-	name, in, err := backup.Newest(ctx, b, choice)
-	if err != nil {
-		b.Close()
-		return nil, nil, err
-	}
-	fmt.Fprintf(t.Err, "Reading %s.\n", name)
-	return in, b.Close, nil
+	return in, func() { in.Close() }, err
 }

@@ -1,0 +1,79 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"rotunda"
+	"rotunda/node/bucket"
+)
+
+// Origin is a backup, and the directory or the bucket that holds it. The caller closes it.
+type Origin struct {
+	io.ReadCloser
+	Name  string
+	store store
+}
+
+// OpenFile opens a backup in a file. If a node has named that file, the restore also reads the later backups in its directory, unless any
+// user could have put one there.
+func OpenFile(path string) (o Origin, err error) {
+	_, scheduled := parseName(filepath.Base(path))
+	if dir, err := os.Stat(filepath.Dir(path)); err == nil && scheduled && dir.Mode().Perm()&0o002 == 0 {
+		o.store = directory{path: filepath.Dir(path)}
+	}
+	o.Name = path
+	o.ReadCloser, err = os.Open(path)
+	return o, err
+}
+
+// OpenLocal opens the local backup that a restore needs: that of a lost log if there is one, and otherwise the newest.
+func OpenLocal(ctx context.Context, data string) (Origin, error) {
+	dir := directory{path: filepath.Join(data, localDir)}
+	all, err := dir.list(ctx)
+	if err != nil {
+		return Origin{}, fmt.Errorf("%w; run this command as root or as the node's user", err)
+	}
+	h := historyOf(all, func(stored) bool { return true })
+	if lost := h.of(lostLog); len(lost) > 0 {
+		h = lost[len(lost)-1:] // any later one is that of the empty log that followed it
+	}
+	if len(h) == 0 {
+		return Origin{}, fmt.Errorf("%s has no backup: name a file or a bucket, or the node's data directory with --data", dir.path)
+	}
+	return OpenFile(dir.pathOf(h[0]))
+}
+
+// Choice selects among the backups in a bucket.
+type Choice struct {
+	Node     rotunda.NodeID // may be empty if only one node has backups there, or with AnyNode
+	AnyNode  bool
+	Complete bool // ignore incomplete backups
+}
+
+// OpenNewest opens the newest backup in a bucket that matches c.
+func OpenNewest(ctx context.Context, b *bucket.Bucket, c Choice) (Origin, error) {
+	place := inBucket{b}
+	all, err := place.list(ctx)
+	if err != nil {
+		return Origin{}, err
+	}
+	h := historyOf(all, func(s stored) bool { return (c.Node == "" || s.node == c.Node) && (!c.Complete || !s.incomplete) }).of(regular)
+	var nodes []string
+	for _, s := range h.latest() {
+		nodes = append(nodes, fmt.Sprintf("%q (%s)", s.node, s.at.Format(time.RFC3339)))
+	}
+	if len(nodes) > 1 && !c.AnyNode {
+		return Origin{}, fmt.Errorf("the bucket has backups of %s: choose with --node which of them this machine becomes", strings.Join(nodes, ", "))
+	} else if len(h) == 0 {
+		return Origin{}, errors.New("the bucket has no such backup")
+	}
+	in, err := place.open(ctx, h[0])
+	return Origin{in, h[0].name(), place}, err
+}
