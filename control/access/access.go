@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"rotunda"
@@ -112,14 +113,26 @@ func (r *Registry) Banned(s *room.State, u rotunda.UserID) bool {
 	return u != "" && (s.Banned(u) || r.control.Barred(s.Owner(), u) || r.people.Banned(u))
 }
 
-// banError returns an error if h is banned from the room or from all rooms of its host.
+// RoomBan returns a *room.BanError if the holder of a token is banned from a room or from all rooms of its host. The bans of earlier
+// guests in the holder's browser count too, unless the holder owns the room or is on its stage.
+func (r *Registry) RoomBan(s *room.State, c token.Claims) error {
+	banned := func(u rotunda.UserID) bool { return s.Banned(u) || r.control.Barred(s.Owner(), u) }
+	switch {
+	case banned(c.User):
+		removal, _ := s.Removed(c.User)
+		return &room.BanError{Reason: removal.Reason}
+	case slices.ContainsFunc(c.Former.Users(), banned) && c.User != s.Owner() && !s.Role(c.User).OnStage():
+		return &room.BanError{} // the reason was given to another user
+	}
+	return nil
+}
+
+// banError is like RoomBan, but returns nil if h is exempt.
 func (r *Registry) banError(s *room.State, h Holder) error {
-	u := h.Claims.User
-	if h.exempt(s.ID) || !s.Banned(u) && !r.control.Barred(s.Owner(), u) {
+	if h.exempt(s.ID) {
 		return nil
 	}
-	removal, _ := s.Removed(u)
-	return &room.BanError{Reason: removal.Reason}
+	return r.RoomBan(s, h.Claims)
 }
 
 // check returns an error if the lease is not valid in a state of its room. s is nil if the lease has no room.

@@ -3,7 +3,6 @@ package api
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"errors"
 	"net/http"
 	"slices"
@@ -87,17 +86,6 @@ func (a *Router) AvatarOf(ctx context.Context, u rotunda.UserID) *string {
 	}
 	p, _ := a.cfg.People.Profile(u)
 	return new(people.PicturePath(p.Avatar))
-}
-
-// networkOf returns the value of room.Actor.Network for a request. Its key is derived from the token key, which is not in the control log.
-// The hash therefore reveals no address to a reader of the log, and cannot be compared between unrelated rooms.
-func (a *Router) networkOf(ctx context.Context, s *room.State) string {
-	address := AddressOf(ctx)
-	if address == "" {
-		return ""
-	}
-	sum := a.keys.Load().derivedSigner().Digest("network", cmp.Or(s.Series.ID(), string(s.ID))+" "+address)
-	return base64.RawURLEncoding.EncodeToString(sum[:6])
 }
 
 // describeActor adds the picture and the network that the room keeps of a user whom cmd may put in the queue or on stage.
@@ -185,7 +173,7 @@ func (a *Router) RoomActor(ctx context.Context, c token.Claims, id rotunda.RoomI
 	if err != nil {
 		return who, nil, err
 	}
-	who.Barred = a.cfg.Control.Barred(s.Owner(), c.User)
+	who.Barred = a.cfg.Access.RoomBan(s, c) != nil && !s.Banned(c.User) // the room checks its own bans against its latest state
 	return who, s, nil
 }
 

@@ -91,10 +91,7 @@ func (a *Router) MayFollow(s *room.State, who token.Claims) error {
 	if err := who.For(s.ID); err != nil {
 		return err
 	}
-	if removal, _ := s.Removed(who.User); removal.Ban || a.cfg.Control.Barred(s.Owner(), who.User) {
-		return &room.BanError{Reason: removal.Reason}
-	}
-	return nil
+	return a.cfg.Access.RoomBan(s, who)
 }
 
 // MayListen is like MayFollow, but also refuses the users whom a lock or a raid keeps out. pass is from the event "stay", and may be empty.

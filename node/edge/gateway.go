@@ -162,10 +162,11 @@ func (g *Gateway) serveClient(w http.ResponseWriter, r *http.Request, public htt
 		return
 	}
 	r.RemoteAddr = address.String()
+	ctx := api.NoteProxy(r, address.Addr())
 	for _, name := range []string{clientHeader, "Cookie", "Forwarded", "X-Forwarded-For"} {
 		r.Header.Del(name)
 	}
-	public.ServeHTTP(withoutCookies{w}, r.WithContext(api.ViaEdge(r.Context(), peerOf(r.Context()).Region)))
+	public.ServeHTTP(withoutCookies{w}, r.WithContext(api.ViaEdge(ctx, peerOf(ctx).Region)))
 }
 
 // withoutCookies removes the cookies from a response.

@@ -67,3 +67,38 @@ func TestRefusalsAreSampled(t *testing.T) {
 		t.Errorf("a minute later: %d lines, %d untold; want 5, 910", lines, untold)
 	}
 }
+
+// After a ban, a new guest from the same address is marked only if that address is not a proxy's.
+func TestProxyAddressIsNoHint(t *testing.T) {
+	for _, c := range []struct {
+		name, peer, header, banned, honest string
+		want                               any
+	}{
+		{"direct", "203.0.113.5", "Accept-Language", "en", "fr", true},
+		{"trusted proxy, one client", "10.9.0.1", "X-Forwarded-For", "203.0.113.5", "203.0.113.5", true},
+		{"trusted proxy, two clients", "10.9.0.1", "X-Forwarded-For", "203.0.113.5", "203.0.113.6", nil},
+		{"CDN before a trusted proxy", "10.9.0.1", "X-Forwarded-For", "203.0.113.5, 198.51.100.1", "203.0.113.6, 198.51.100.1", nil},
+		{"Docker's proxy", "172.17.0.1", "Accept-Language", "en", "fr", nil},
+		{"Docker's proxy with IPv6", "fd00::1", "Accept-Language", "en", "fr", nil},
+		{"proxy on this machine", "127.0.0.1", "Accept-Language", "en", "fr", nil},
+		{"ingress pod", "100.96.1.4", "Accept-Language", "en", "fr", nil},
+		{"public proxy", "198.51.100.1", "X-Forwarded-For", "203.0.113.5", "203.0.113.6", nil},
+		{"public proxy with Forwarded", "198.51.100.1", "Forwarded", "for=203.0.113.5", "for=203.0.113.6", nil},
+		{"public proxy with X-Real-IP", "198.51.100.1", "X-Real-IP", "203.0.113.5", "203.0.113.6", nil},
+	} {
+		n := newNode(t, "us-east-1", new(eventlog.Memory), func(cfg *api.Config) {
+			cfg.Address = func(r *http.Request) netip.Addr {
+				from := &http.Request{RemoteAddr: netip.AddrPortFrom(netip.MustParseAddr(c.peer), 1).String(), Header: r.Header}
+				return api.Behind([]netip.Prefix{netip.MustParsePrefix("10.9.0.0/16")})(from)
+			}
+		})
+		ada, eve, bob := bearer(t, "ada", nil), newGuestBrowser(n).join("Eve"), newGuestBrowser(n).join("Bob")
+		path := n.room(ada)
+		n.want(200, "POST", path+"/requests", eve.token, "", c.header, c.banned)
+		n.want(200, "DELETE", path+"/participants/"+eve.user, ada, `{"ban":true}`)
+		n.want(200, "POST", path+"/requests", bob.token, "", c.header, c.honest)
+		if got := field(n.want(200, "GET", path, ada, "").body, "requests", bob.user, "bannedNetwork"); got != c.want {
+			t.Errorf("%s: bannedNetwork = %v, want %v", c.name, got, c.want)
+		}
+	}
+}

@@ -59,7 +59,7 @@ func (a *routes) rewind(ctx context.Context, in *rewindCall) (api.Stream, error)
 	switch {
 	case err != nil:
 		return nil, err
-	case who.Barred:
+	case who.Barred || s.Banned(who.User):
 		return nil, room.ErrBanned
 	case s.Phase != room.Live:
 		return nil, room.ErrNotLive

@@ -150,8 +150,8 @@ func (a *routes) listeners(ctx context.Context, s *room.State, q live.RosterQuer
 	if a.cfg.Presence == nil || s.Phase != room.Live {
 		return live.RosterPage{Complete: true}, nil
 	}
-	if a.cfg.Control.Barred(s.Owner(), c.User) {
-		return live.RosterPage{}, room.ErrBanned
+	if err := a.cfg.Access.RoomBan(s, c); err != nil {
+		return live.RosterPage{}, err
 	}
 	if err := a.Admitted(s, c); err != nil {
 		return live.RosterPage{}, err

@@ -246,6 +246,8 @@ func claims(decoded jwt.MapClaims) (c Claims, err error) {
 	if since, _ := decoded["guest_since"].(float64); since >= 1 && since <= secondsMax {
 		c.GuestSince = time.Unix(int64(since), 0).UTC()
 	}
+	former, _ := decoded["guest_former"].(string)
+	c.Former = Former(former)
 	timestamp("nbf")
 	if err != nil {
 		return Claims{}, err

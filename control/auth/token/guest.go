@@ -3,8 +3,11 @@ package token
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
+
+	"rotunda"
 )
 
 // A GuestUse is the aud claim of a token that carries a guest's identity but is not a bearer token. Check rejects such
@@ -16,7 +19,35 @@ const (
 	Refresh GuestUse = "rotunda:refresh"
 	// Transfer is the audience of a transfer token, which another browser exchanges for a refresh token.
 	Transfer GuestUse = "rotunda:transfer"
+	// SignedOut is the audience of the token that replaces a refresh token at a sign-out. It grants nothing, and names the guests
+	// whose bans still apply in that browser.
+	SignedOut GuestUse = "rotunda:signed-out"
 )
+
+// formerMax is the length of a full Former.
+const formerMax = 5
+
+// Former is a space-separated list of guests, the most recent first. It is a string so that Claims is comparable.
+type Former string
+
+// Users returns the guests in the list.
+func (f Former) Users() (users []rotunda.UserID) {
+	for u := range strings.FieldsSeq(string(f)) {
+		users = append(users, rotunda.UserID(u))
+	}
+	return users
+}
+
+// With returns the list with u in front. It drops the oldest guest from a full list.
+func (f Former) With(u rotunda.UserID) Former {
+	users := strings.Fields(string(u) + " " + string(f.Without(u)))
+	return Former(strings.Join(users[:min(len(users), formerMax)], " "))
+}
+
+// Without returns the list without u.
+func (f Former) Without(u rotunda.UserID) Former {
+	return Former(strings.Join(slices.DeleteFunc(strings.Fields(string(f)), func(each string) bool { return each == string(u) }), " "))
+}
 
 // MintGuest signs a token for the given use.
 func (s *Signer) MintGuest(use GuestUse, c Claims) (string, error) { return s.mint(c, string(use)) }

@@ -83,6 +83,9 @@ func (s *Signer) mintWith(c Claims, audience string, extra jwt.MapClaims) (strin
 	if !c.GuestSince.IsZero() {
 		m["guest_since"] = c.GuestSince.Unix()
 	}
+	if c.Former != "" {
+		m["guest_former"] = string(c.Former)
+	}
 	if !c.Issued.IsZero() {
 		m["iat"] = c.Issued.Unix()
 	}

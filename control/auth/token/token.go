@@ -13,6 +13,7 @@
 //	         role the highest role that the token allows    optional
 //	         bot  true if the holder is a bot               optional
 //	         guest_since when a guest was created           optional; see Claims.GuestCreated
+//	         guest_former earlier guests of the browser     optional; see Claims.Former
 //	         iat, nbf                                       optional; never more than Leeway ahead
 //
 // An optional claim that is null or an empty string is treated as absent.
@@ -93,6 +94,8 @@ type Claims struct {
 	Bot bool
 	// GuestSince is when the holder's guest identity was created, in whole seconds, UTC. It is zero if absent.
 	GuestSince time.Time `json:",omitzero"`
+	// Former lists the guests who used the holder's browser before. Their bans from rooms also apply to the holder.
+	Former Former `json:",omitempty"`
 	// Via is set only in a download token. It says what admitted the holder to a private room: ViaUser, or the hash of a link's
 	// key. It is empty if the holder's own token was for that room.
 	Via string

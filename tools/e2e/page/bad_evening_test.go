@@ -92,7 +92,8 @@ func TestBadEvening(t *testing.T) {
 	ada.press("Yes, ban Mallory")
 	ada.until("no longer sees him", "!"+tile("Mallory", "silenced", "true"), e2e.Patience)
 	e2e.NewCaller(t, node, "Mallory").Call("POST", path+"/requests", "{}", http.StatusOK, nil)
-	ada.until("sees the hints", inQueue("Mallory", "Same name as a banned user, Same network as a banned user"), e2e.Patience)
+	ada.until("sees the hint", inQueue("Mallory", "Same name as a banned user"), e2e.Patience)
+	ada.doesNotSee("Same network as a banned user") // a loopback address may be a proxy's
 	ada.screen("evening-return")
 
 	const note = `<b>He blasted us</b><img src=x onerror="document.title='broken'">`
