@@ -111,6 +111,14 @@ func (m *maintenance) createNext(ctx context.Context, s *room.State) (rotunda.Ro
 	if err != nil || !ok {
 		return "", err
 	}
+	if m.cfg.CurrentName != nil {
+		err := cmd.UpdateNames(&host, func(u rotunda.UserID, known string) (string, error) {
+			return m.cfg.CurrentName(ctx, u, known, s.CreatedAt)
+		})
+		if err != nil {
+			return "", err
+		}
+	}
 	cmd.Record = cmd.Record && m.cfg.RecordingAllowed
 	id, _, err := m.c.Create(WithKey(ctx, "series "+s.Series.Seed+" after "+string(s.ID)), host, cmd)
 	return id, err

@@ -35,6 +35,7 @@ func (n *Node) openPeople(s *services) (err error) {
 		Announce:       func(t eventlog.Tail) { s.control.Announce(t) },
 		Available:      func() bool { return s.control.ProbeError() == nil },
 		Responsible:    func() bool { return !n.isEdge && s.control.Maintains(people.Chain) },
+		HasRooms:       s.hasRooms,
 		PictureRemoved: func(h people.Hash) { s.avatars.Recheck(h) },
 	})
 	s.avatars, err = people.OpenGallery(people.GalleryConfig{
@@ -69,6 +70,12 @@ func openSignIn(cfg config.OIDC, n network.Network, board *dependency.Board, log
 		Issuer: cfg.Issuer, ClientID: cfg.ClientID, ClientSecret: strings.TrimSpace(string(secret)), RedirectURL: cfg.RedirectURL, Scopes: cfg.Scopes, Logger: logger,
 		OperatorGroup: cfg.OperatorGroup, GroupsClaim: cfg.GroupsClaim, Network: n, Dependencies: board,
 	})
+}
+
+// hasRooms implements people.Config.HasRooms.
+func (s *services) hasRooms(ctx context.Context, u rotunda.UserID) bool {
+	index, complete := s.control.RoomsOf(ctx, u, 1)
+	return !complete || len(index.Entries()) > 0
 }
 
 // userGone implements control.Config.UserGone.

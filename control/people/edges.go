@@ -124,10 +124,10 @@ func (s *Store) ApplyRefusals(c RefusalChange) {
 	wait.Notify(s.changed)
 }
 
-// RowsForEdge reads rows of the table for an edge, which may read only profiles and sign-outs.
+// RowsForEdge reads rows of the table for an edge, which may read only profiles, their deletions and sign-outs.
 func (s *Store) RowsForEdge(ctx context.Context, keys []string) ([]eventlog.Row, error) {
 	if slices.ContainsFunc(keys, func(key string) bool {
-		return !strings.HasPrefix(key, profilePrefix) && !strings.HasPrefix(key, signOutPrefix)
+		return !strings.HasPrefix(key, profilePrefix) && !strings.HasPrefix(key, deletedPrefix) && !strings.HasPrefix(key, signOutPrefix)
 	}) {
 		return nil, fmt.Errorf("an edge cannot read these rows: %w", ErrInvalid)
 	}

@@ -154,11 +154,11 @@ func (s *Store) scrub(ctx context.Context) error {
 	return s.stream.Finalize(ctx)
 }
 
-// sweepBucket deletes the expired and void profiles, sign-outs and recovery keys of one bucket.
+// sweepBucket deletes the expired and void rows of one bucket.
 func (s *Store) sweepBucket(ctx context.Context, bucket byte) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	if err := errors.Join(s.sweepSignOuts(ctx, bucket), s.sweepRecoveries(ctx, bucket)); err != nil {
+	if err := errors.Join(s.sweepSignOuts(ctx, bucket), s.sweepRecoveries(ctx, bucket), s.sweepTransfers(ctx, bucket), s.sweepDeletions(ctx, bucket)); err != nil {
 		return err
 	}
 	return eventlog.ScanAll(ctx, s.table, bucketPrefix(bucket), eventlog.ScanMax, func(page []eventlog.Row) error {

@@ -3,7 +3,6 @@ package people
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -25,21 +24,6 @@ func (s *Store) Revoke(ctx context.Context, by rotunda.UserID, jti string, until
 			return Fact{}, fmt.Errorf("revoked tokens: %w", ErrFull)
 		}
 		return Fact{At: now, By: by, Token: jti, Until: until.UTC()}, nil
-	})
-	return err
-}
-
-// Redeem revokes a single-use token, and fails if it is already revoked. Unlike Revoke it always needs the log, so only
-// one of several concurrent calls succeeds. Errors: ErrRevoked, ErrBanned, ErrFull, ErrUnavailable, ErrUnknownOutcome.
-func (s *Store) Redeem(ctx context.Context, c token.Claims) error {
-	_, err := s.append(ctx, rand.Text(), FactRevoked, func(st *State, now time.Time) (Fact, error) {
-		if err := s.refused(st, c); err != nil {
-			return Fact{}, err
-		}
-		if len(st.Revoked) >= revokedMax/2 { // leave room for the operator's revocations
-			return Fact{}, fmt.Errorf("revoked tokens: %w", ErrFull)
-		}
-		return Fact{At: now, By: c.User, Token: c.ID, Until: c.Expires.UTC()}, nil
 	})
 	return err
 }

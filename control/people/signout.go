@@ -68,7 +68,7 @@ func (s *Store) signedOutAt(ctx context.Context, u rotunda.UserID, moved uint64)
 	if cached.moved == moved && s.cfg.Now().Sub(cached.readAt) < signOutTTL {
 		return cached.at, nil
 	}
-	at, err := s.readSignOut(ctx, u)
+	at, err := s.readTime(ctx, signOutRow(u, time.Time{}).Key)
 	if err == nil {
 		s.signOuts.Add(u, cachedSignOut{at, moved, s.cfg.Now()})
 	} else if cached.moved == moved {
@@ -77,18 +77,19 @@ func (s *Store) signedOutAt(ctx context.Context, u rotunda.UserID, moved uint64)
 	return at, err
 }
 
-func (s *Store) readSignOut(ctx context.Context, u rotunda.UserID) (at time.Time, err error) {
+// readTime reads a row whose value is a time. The time is zero if there is no row.
+func (s *Store) readTime(ctx context.Context, key string) (at time.Time, err error) {
 	if !s.cfg.Available() {
 		return at, ErrUnavailable
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.timeout(lookupTimeout))
 	defer cancel()
-	rows, err := s.table.Get(ctx, signOutRow(u, at).Key)
+	rows, err := s.table.Get(ctx, key)
 	if err == nil && rows[0].Version != 0 {
 		err = at.UnmarshalText(rows[0].Value)
 	}
 	if err != nil {
-		return at, fmt.Errorf("read a sign-out: %w: %w", ErrUnavailable, err)
+		return at, fmt.Errorf("read the row %s: %w: %w", key, ErrUnavailable, err)
 	}
 	return at, nil
 }

@@ -52,6 +52,8 @@ type Config struct {
 	Available, Responsible func() bool
 	// Announce passes the stream's latest entries to Store.Adopt on the other nodes. It must not block, and may be nil.
 	Announce func(eventlog.Tail)
+	// HasRooms reports whether a user has, or may have, hosted or published a room that still exists. It may be nil.
+	HasRooms func(context.Context, rotunda.UserID) bool
 	// PictureRemoved is called when a profile stops showing an avatar. It must not block, and may be nil.
 	PictureRemoved func(Hash)
 	Jobs           *jobstatus.Board // receives the results of maintenance; may be nil

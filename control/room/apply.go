@@ -44,6 +44,7 @@ func (s *State) applyRoom(e Event) {
 		s.applyErased(e)
 	case EventEdited:
 		s.applyEdited(e)
+		s.applyName(e)
 	case EventSeries:
 		s.applySeries(e)
 	case EventRefreshed:

@@ -217,6 +217,7 @@ func at(t *time.Time) time.Time {
 
 func (Start) decide(d *draft) error {
 	if d.Phase == Scheduled {
+		d.renameHost()
 		d.emit(Event{Type: EventStarted})
 		d.follow(d.Host) // the host may have connected backstage
 		d.rotate("")
@@ -286,5 +287,6 @@ func (c Edit) decide(d *draft) error {
 		d.emit(editEvent(d.Details, next))
 		d.rotate(before)
 	}
+	d.renameHost()
 	return nil
 }

@@ -15,7 +15,7 @@ const (
 	EventStarted   EventType = "started"        //
 	EventEnded     EventType = "ended"          // Reason, Totals, Count as of EventSpoke
 	EventErased    EventType = "erased"         // Note ("record": the moderation record stays)
-	EventEdited    EventType = "edited"         // Details, without the fields in Unchanged
+	EventEdited    EventType = "edited"         // Details, without the fields in Unchanged; HostName
 	EventSeries    EventType = "series_changed" // Series, whole, or RecordSeries
 	EventRefreshed EventType = "refreshed"      // Joined
 	EventLocked    EventType = "locked"         // Note (Lock.Key)
@@ -226,6 +226,8 @@ type Event struct {
 	Setup     Setup      `json:"setup,omitzero"`
 	// Owner is the recording's owner. Older nodes do not know the field, so they make no snapshot that would lose it.
 	Owner rotunda.UserID `json:"owner,omitempty"`
+	// HostName is the host's new name, if it changes.
+	HostName string `json:"hostName,omitempty"`
 }
 
 // Urgent reports whether events of this type change who is heard, admitted or recorded. Core nodes send them to each other directly,

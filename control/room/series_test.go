@@ -158,7 +158,7 @@ func TestOccurrenceInheritsSettings(t *testing.T) {
 		Policy: PolicyEdit{"speakersMax": 7, "muteOnEntry": false}, Fence: rotunda.Fence{"eu"}, Hitless: HitlessOff, External: "class-1",
 		Admission: SetAdmission{Visibility: new(Private), SignedIn: new(true), Members: &[]rotunda.UserID{"bob"}, Key: new(linkKey)},
 	})
-	st.do(who("ada"), Start{})
+	st.do(Actor{User: "ada", Name: "Ada"}, Start{})
 	for i := range InheritedBansMax + 5 {
 		st.now = st.now.Add(time.Second)
 		st.do(who("ada"), Remove{User: rotunda.UserID(fmt.Sprint("troll", i)), Ban: true})

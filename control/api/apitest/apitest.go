@@ -80,7 +80,9 @@ func Manager(t testing.TB, room string) string {
 // Start runs a control plane and a store of users on log until the test ends.
 func Start(t testing.TB, cfg control.Config, log eventlog.Log) (*control.Control, *people.Store) {
 	t.Helper()
-	c, store := control.New(cfg), people.New(people.Config{Log: log})
+	store := people.New(people.Config{Log: log})
+	cfg.CurrentName = store.CurrentName
+	c := control.New(cfg)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running errgroup.Group
 	running.Go(func() error { return c.Run(ctx) })

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base32"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,11 +21,11 @@ import (
 // Two cookies identify a guest. Only the routes under /v1/guests use them, and other sites cannot read those responses.
 // Over HTTPS, each is set twice: with hostPrefix, and without it for nodes of older versions. See docs/adr/0008-a-guest-is-a-browser.md.
 const (
-	// browserCookie holds a secret whose hash is the user ID of the browser's own guest. A banned guest who asks for a
-	// new identity therefore gets the banned one.
+	// browserCookie holds a secret whose hash is the user ID of the browser's own guest. Unlike a token, it depends on no key.
+	// A sign-out deletes it.
 	browserCookie = "rotunda_browser"
 	// refreshCookie holds a refresh token for the guest who is signed in. After a transfer, this is not the browser's
-	// own guest.
+	// own guest. After a sign-out, it holds a token that names the browser's former guests, so that their bans still apply.
 	refreshCookie = "rotunda_refresh"
 	// browserLife is how long the cookies and a guest's profile last after the guest's last visit.
 	browserLife = people.GuestTokenLifeMax
@@ -94,14 +95,62 @@ func (a *routes) newSecret() (string, error) {
 	return hex.EncodeToString(b[:]), nil
 }
 
-// refreshClaims returns the claims of the browser's refresh token. The caller must check for revocation.
-func (a *routes) refreshClaims(ctx context.Context, header string) (c token.Claims, ok bool) {
-	cookies := a.cookiesNamed(ctx, header, refreshCookie)
-	if len(cookies) == 0 {
-		return c, false
+// browser is the verified content of a request's guest cookies.
+type browser struct {
+	secret string // empty if there is none
+	// guest has the claims of the refresh token. Without a valid one, it has only the user ID of the secret, and no issue time, so
+	// any sign-out revokes it. It is zero if the cookies identify no guest.
+	guest  token.Claims
+	former token.Former // the guests who used the browser before
+}
+
+// browserOf reads a request's Cookie header. The caller must check the guest for revocation.
+func (a *routes) browserOf(ctx context.Context, header string) browser {
+	b := browser{secret: a.browserSecret(ctx, header)}
+	if cookies := a.cookiesNamed(ctx, header, refreshCookie); len(cookies) > 0 {
+		keys, now := a.Keys().Keyring, a.cfg.Now()
+		if c, err := keys.CheckGuest(token.Refresh, now, cookies[0].Value); err == nil {
+			return browser{b.secret, c, c.Former}
+		}
+		if c, err := keys.CheckGuest(token.SignedOut, now, cookies[0].Value); err == nil {
+			return browser{former: c.Former}
+		}
 	}
-	c, err := a.Keys().Keyring.CheckGuest(token.Refresh, a.cfg.Now(), cookies[0].Value)
-	return c, err == nil
+	if b.secret != "" {
+		b.guest.User = guestOf(b.secret)
+	}
+	return b
+}
+
+// guests returns all guests who have used the browser.
+func (b browser) guests() token.Former {
+	all := b.former
+	if b.secret != "" {
+		all = all.With(guestOf(b.secret))
+	}
+	return all.With(b.guest.User)
+}
+
+// checkNotBanned returns an error if any guest who has used the browser is banned from the mesh.
+func (a *routes) checkNotBanned(b browser) error {
+	for _, u := range b.guests().Users() {
+		if err := a.cfg.People.CheckBan(u); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// signedIn reports whether the browser has a guest who has not signed out since. Errors: people.ErrBanned, people.ErrUnavailable.
+func (a *routes) signedIn(ctx context.Context, b browser) (bool, error) {
+	if b.guest.User == "" {
+		return false, nil
+	}
+	err := a.cfg.People.Check(ctx, b.guest)
+	if errors.Is(err, people.ErrRevoked) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // guestOf is the user id of a browser.

@@ -56,14 +56,14 @@ type (
 	}
 	renewedGuestBody struct {
 		Guest     *guestAnswerBody `json:"guest,omitempty" doc:"The guest and a new token. Omitted if the browser is not signed in as a guest."`
-		SignedOut bool             `json:"signedOut,omitempty" doc:"True if the guest was signed out of all devices. Discard the stored token, and ask for a name before creating a guest."`
+		SignedOut bool             `json:"signedOut,omitempty" doc:"True if the guest has signed out, here or on all devices. Discard the stored token, and ask for a name before creating a guest."`
 	}
 	renewGuestResponse struct {
 		SetCookie []string `header:"Set-Cookie" doc:"Extends the cookies' lifetime."`
 		Body      renewedGuestBody
 	}
 	signOutGuestResponse struct {
-		SetCookie []string `header:"Set-Cookie" doc:"Deletes the refresh token."`
+		SetCookie []string `header:"Set-Cookie" doc:"Removes the guest's identity from the browser."`
 	}
 	transferBody struct {
 		Transfer string    `json:"transfer" example:"eyJhbGciOiJFZERTQSIs…" doc:"The transfer token. Anyone who redeems it becomes this guest."`
@@ -84,7 +84,7 @@ func (a *routes) registerGuests() {
 	api.Register(a, api.Operation{
 		ID: "createGuest", Crowd: true, Method: http.MethodPost, Path: "/v1/guests", Tag: tag, Summary: "Create a guest",
 		About: "Creates a guest identity and returns its token, if the operator allows guests. Repeated requests from one browser " +
-			"return the same guest.", Status: http.StatusCreated, Once: true, Rate: a.limits.Guests, Errors: api.WriteErrors,
+			"return the same guest, until that guest signs out.", Status: http.StatusCreated, Once: true, Rate: a.limits.Guests, Errors: api.WriteErrors,
 		Edge: api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
 	}, a.createGuest)
 	api.Register(a, api.Operation{
@@ -95,15 +95,16 @@ func (a *routes) registerGuests() {
 	}, a.renewGuest)
 	api.Register(a, api.Operation{
 		ID: "signOutGuest", Method: http.MethodDelete, Path: "/v1/guests/token", Tag: tag, Summary: "Sign a guest out of this browser",
-		About:      "Deletes the browser's refresh token, unless the guest is banned from the mesh. Bearer tokens remain valid until they expire.",
+		About: "Removes the guest's identity from the browser, unless the guest is banned from the mesh. The browser's next guest is a new " +
+			"user, to whom the same bans apply. Bearer tokens remain valid until they expire.",
 		PerAddress: true, Status: http.StatusNoContent, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 		Edge: api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
 	}, a.signOutGuest)
 	api.Register(a, api.Operation{
-		ID: "createGuestTransfer", Storage: api.Unbudgeted, Method: http.MethodPost, Path: "/v1/guests/transfers", Tag: tag,
+		ID: "createGuestTransfer", Method: http.MethodPost, Path: "/v1/guests/transfers", Tag: tag,
 		Summary: "Start signing in on another device",
-		About: "Returns a transfer token that can be redeemed once within ten minutes. The request needs both the guest's bearer " +
-			"token and the browser's cookies.", Status: http.StatusCreated, NeedsToken: true, Errors: api.WriteErrors,
+		About: "Returns a transfer token that can be redeemed once within ten minutes, and revokes the guest's earlier ones. The " +
+			"request needs both the guest's bearer token and the browser's cookies.", Status: http.StatusCreated, NeedsToken: true, Errors: api.WriteErrors,
 		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, a.createTransfer)
 	api.Register(a, api.Operation{
@@ -136,14 +137,14 @@ func guestName(name string) (string, error) {
 	return name, nil
 }
 
-// issueGuest returns a bearer token for a guest, and the cookies that keep the browser signed in. secret may be empty.
+// issueGuest returns a bearer token for a guest, and the cookies that keep the browser b signed in as that guest.
 // since is when the guest was created, or zero for now.
-func (a *routes) issueGuest(ctx context.Context, k *api.Keys, user rotunda.UserID, name, secret string, since time.Time) (*guestAnswer, error) {
+func (a *routes) issueGuest(ctx context.Context, k *api.Keys, b browser, user rotunda.UserID, name string, since time.Time) (*guestAnswer, error) {
 	c, err := a.newClaims(user, name)
 	if err != nil {
 		return nil, err
 	}
-	c.GuestSince = cmp.Or(since, c.Issued)
+	c.GuestSince, c.Former = cmp.Or(since, c.Issued), b.guests().Without(user)
 	out := &guestAnswer{Body: guestAnswerBody{User: user, Name: name, Expires: c.Expires}}
 	if out.Body.Token, err = k.Keyring.Mint(a.cfg.Now(), k.Signer, c); err != nil {
 		return nil, err
@@ -153,8 +154,8 @@ func (a *routes) issueGuest(ctx context.Context, k *api.Keys, user rotunda.UserI
 	if err != nil {
 		return nil, err
 	}
-	if secret != "" {
-		out.SetCookie = append(out.SetCookie, a.setCookie(ctx, browserCookie, secret)...)
+	if b.secret != "" {
+		out.SetCookie = append(out.SetCookie, a.setCookie(ctx, browserCookie, b.secret)...)
 	}
 	out.SetCookie = append(out.SetCookie, a.setCookie(ctx, refreshCookie, refresh)...)
 	return out, nil
@@ -169,25 +170,12 @@ func (a *routes) createGuest(ctx context.Context, in *guestCall) (*guestAnswer, 
 	if err != nil {
 		return nil, err
 	}
-	secret := a.browserSecret(ctx, in.Cookies)
-	if secret == "" {
-		if secret, err = a.newSecret(); err != nil {
-			return nil, err
-		}
-		a.cfg.People.NoteNew(guestOf(secret))
+	b, err := a.ensureGuest(ctx, a.browserOf(ctx, in.Cookies))
+	if err != nil {
+		return nil, err
 	}
-	user, since := guestOf(secret), time.Time{}
-	if c, ok := a.refreshClaims(ctx, in.Cookies); ok && c.User == user {
-		since = c.GuestCreated()
-	} else if ok { // the browser has redeemed a transfer token
-		switch err := a.cfg.People.Check(ctx, c); {
-		case err == nil:
-			user, since = c.User, c.GuestCreated()
-		case !errors.Is(err, people.ErrRevoked):
-			return nil, err
-		}
-	}
-	out, err := a.issueGuest(ctx, k, user, name, secret, since)
+	user := b.guest.User
+	out, err := a.issueGuest(ctx, k, b, user, name, b.guest.GuestCreated())
 	if err != nil {
 		return nil, err
 	}
@@ -203,33 +191,61 @@ func (a *routes) createGuest(ctx context.Context, in *guestCall) (*guestAnswer, 
 			return nil, err
 		}
 	}
-	a.touchProfile(ctx, user, name)
+	if p, _ := a.ProfileOf(ctx, user); cmp.Or(p.Name, b.guest.Name, name) != name {
+		a.renameGuest(ctx, user, name)
+	} else {
+		a.touchProfile(ctx, user)
+	}
 	return out, nil
 }
 
-// touchProfile extends a returning guest's profile, and updates its name, which overrides the name in tokens. It does
-// not create a profile. A failure is only logged, because guests must be able to join while the log is unavailable.
-func (a *routes) touchProfile(ctx context.Context, user rotunda.UserID, name string) {
-	p, ok := a.ProfileOf(ctx, user)
-	until, renamed := a.profileEnd(user), p.Name != "" && p.Name != name
-	if !ok || !renamed && (p.Kept || until.Sub(p.Until) < profileRefresh) || a.cfg.People.Banned(user) {
+// ensureGuest returns b if it is signed in, and otherwise b with the secret of a new guest.
+func (a *routes) ensureGuest(ctx context.Context, b browser) (browser, error) {
+	if signedIn, err := a.signedIn(ctx, b); signedIn || err != nil {
+		return b, err
+	}
+	if err := a.checkNotBanned(b); err != nil {
+		return b, err
+	}
+	secret, err := a.newSecret()
+	if err != nil {
+		return b, err
+	}
+	a.cfg.People.NoteNew(guestOf(secret))
+	return browser{secret, token.Claims{User: guestOf(secret)}, b.guests()}, nil
+}
+
+// renameGuest stores a returning guest's new name in their profile, where their other devices and their rooms find it. A failure is
+// only logged, because guests must be able to join while the log is unavailable.
+func (a *routes) renameGuest(ctx context.Context, user rotunda.UserID, name string) {
+	ctx, err := a.Meter(ctx, api.Budgeted, token.Claims{User: user}, "")
+	if err == nil {
+		_, err = a.cfg.People.EditProfile(ctx, user, a.profileEnd(user), func(p *people.Profile) { p.Name = name })
+	}
+	if err != nil {
+		a.cfg.Logger.Warn("cannot store a guest's new name", "user", user, "error", err)
 		return
 	}
-	if _, err := a.cfg.People.EditProfile(ctx, user, until, func(p *people.Profile) {
-		if renamed && p.Name != "" {
-			p.Name = name
-		}
-	}); err != nil {
+	a.renameHost(ctx, user, name)
+}
+
+// touchProfile extends a returning guest's profile, if there is one. A failure is only logged, as in renameGuest.
+func (a *routes) touchProfile(ctx context.Context, user rotunda.UserID) {
+	p, ok := a.ProfileOf(ctx, user)
+	until := a.profileEnd(user)
+	if !ok || p.Kept || until.Sub(p.Until) < profileRefresh {
+		return
+	}
+	if _, err := a.cfg.People.EditProfile(ctx, user, until, func(*people.Profile) {}); err != nil {
 		a.cfg.Logger.Warn("cannot extend a guest's profile", "user", user, "error", err)
 	}
 }
 
 // resumeGuest is issueGuest for a guest who has not entered a name. The name in the profile takes precedence.
-func (a *routes) resumeGuest(ctx context.Context, k *api.Keys, c token.Claims, secret string) (*guestAnswer, error) {
+func (a *routes) resumeGuest(ctx context.Context, k *api.Keys, b browser, c token.Claims) (*guestAnswer, error) {
 	p, _ := a.ProfileOf(ctx, c.User)
-	name := cmp.Or(p.Name, c.Name)
-	a.touchProfile(ctx, c.User, name)
-	return a.issueGuest(ctx, k, c.User, name, secret, c.GuestCreated())
+	a.touchProfile(ctx, c.User)
+	return a.issueGuest(ctx, k, b, c.User, cmp.Or(p.Name, c.Name), c.GuestCreated())
 }
 
 func (a *routes) renewGuest(ctx context.Context, in *renewGuestCall) (*renewGuestResponse, error) {
@@ -237,48 +253,44 @@ func (a *routes) renewGuest(ctx context.Context, in *renewGuestCall) (*renewGues
 	if err != nil {
 		return nil, err
 	}
-	secret := a.browserSecret(ctx, in.Cookies)
-	c, ok := a.refreshClaims(ctx, in.Cookies)
-	if !ok { // an older version created the guest, or the signing key has been removed
-		if secret == "" {
-			return &renewGuestResponse{}, nil
-		}
-		// The claims have no issue time, so any sign-out revokes them. An invalid name counts as no name.
-		c = token.Claims{User: guestOf(secret)}
-		c.Name, _ = guestName(in.Body.Name)
+	b := a.browserOf(ctx, in.Cookies)
+	c := b.guest
+	if c.Name == "" { // an older version created the guest, or the signing key has been removed
+		c.Name, _ = guestName(in.Body.Name) // an invalid name counts as no name
 	}
-	switch err := a.cfg.People.Check(ctx, c); {
-	case errors.Is(err, people.ErrRevoked):
-		// The revoked cookie is kept, so that later requests and other tabs get the same result.
-		return &renewGuestResponse{Body: renewedGuestBody{SignedOut: true}}, nil
-	case !ok && c.Name == "":
+	switch signedIn, err := a.signedIn(ctx, b); {
+	case !signedIn && err == nil:
+		// The cookies are kept, so that later requests and other tabs get the same result.
+		return &renewGuestResponse{Body: renewedGuestBody{SignedOut: b.guests() != ""}}, nil
+	case c.Name == "":
 		return &renewGuestResponse{}, nil
 	case err != nil:
 		return nil, err
 	}
-	out, err := a.resumeGuest(ctx, k, c, secret)
+	out, err := a.resumeGuest(ctx, k, b, c)
 	if err != nil {
 		return nil, err
 	}
 	return &renewGuestResponse{SetCookie: out.SetCookie, Body: renewedGuestBody{Guest: &out.Body}}, nil
 }
 
-// checkNotBanned returns an error if the browser's refresh token belongs to a banned guest. That token must not be
-// deleted or replaced, because nothing else ties a transferred device to the ban.
-func (a *routes) checkNotBanned(ctx context.Context, cookies string) error {
-	if c, ok := a.refreshClaims(ctx, cookies); ok {
-		if err := a.cfg.People.Check(ctx, c); !errors.Is(err, people.ErrRevoked) {
-			return err
-		}
-	}
-	return nil
-}
-
 func (a *routes) signOutGuest(ctx context.Context, in *cookieCall) (*signOutGuestResponse, error) {
-	if err := a.checkNotBanned(ctx, in.Cookies); err != nil {
+	b := a.browserOf(ctx, in.Cookies)
+	if err := a.cfg.People.CheckBan(b.guest.User); err != nil {
 		return nil, err
 	}
-	return &signOutGuestResponse{SetCookie: a.setCookie(ctx, refreshCookie, "")}, nil
+	signedOut := "" // without a signing key, the node creates no guests either
+	if signer, former := a.Keys().Signer, b.guests(); signer != nil && former != "" {
+		c, err := a.newClaims(former.Users()[0], "")
+		if err != nil {
+			return nil, err
+		}
+		c.Former, c.Expires = former, c.Issued.Add(browserLife)
+		if signedOut, err = signer.MintGuest(token.SignedOut, c); err != nil {
+			return nil, err
+		}
+	}
+	return &signOutGuestResponse{SetCookie: append(a.setCookie(ctx, refreshCookie, signedOut), a.setCookie(ctx, browserCookie, "")...)}, nil
 }
 
 // checkOwnBrowser is like guestKeys, and checks that the cookies belong to the caller. Otherwise a leaked bearer token, which
@@ -288,10 +300,12 @@ func (a *routes) checkOwnBrowser(ctx context.Context, cookies string) (*api.Keys
 	if err != nil {
 		return nil, err
 	}
-	who, secret := api.ClaimsOf(ctx), a.browserSecret(ctx, cookies)
-	refresh, ok := a.refreshClaims(ctx, cookies)
-	signedIn := ok && refresh.User == who.User && a.cfg.People.Check(ctx, refresh) == nil
-	if !signedIn && (secret == "" || guestOf(secret) != who.User) {
+	b := a.browserOf(ctx, cookies)
+	signedIn, err := a.signedIn(ctx, b)
+	if errors.Is(err, people.ErrUnavailable) {
+		return nil, err
+	}
+	if !signedIn || b.guest.User != api.ClaimsOf(ctx).User {
 		return nil, fmt.Errorf("%w: this browser is not signed in as that guest", room.ErrForbidden)
 	}
 	return k, nil
@@ -308,6 +322,9 @@ func (a *routes) createTransfer(ctx context.Context, in *cookieCall) (*api.BodyO
 		return nil, err
 	}
 	c.Expires, c.GuestSince = c.Issued.Add(transferLife).UTC().Truncate(time.Second), who.GuestCreated()
+	if err := a.cfg.People.SetTransfer(ctx, c); err != nil {
+		return nil, err
+	}
 	raw, err := k.Signer.MintGuest(token.Transfer, c)
 	return &api.BodyOf[transferBody]{Body: transferBody{raw, c.Expires}}, err
 }
@@ -322,12 +339,7 @@ func (a *routes) checkMayRedeem(ctx context.Context, contentType, cookies string
 	if err != nil {
 		return nil, err
 	}
-	if secret := a.browserSecret(ctx, cookies); secret != "" {
-		if err := a.cfg.People.CheckBan(guestOf(secret)); err != nil {
-			return nil, err
-		}
-	}
-	return k, a.checkNotBanned(ctx, cookies)
+	return k, a.checkNotBanned(a.browserOf(ctx, cookies))
 }
 
 func (a *routes) redeemTransfer(ctx context.Context, in *redeemCall) (*guestAnswer, error) {
@@ -335,7 +347,7 @@ func (a *routes) redeemTransfer(ctx context.Context, in *redeemCall) (*guestAnsw
 	if err != nil {
 		return nil, err
 	}
-	invalid := fmt.Errorf("%w: the transfer token is invalid, has expired or has already been used", room.ErrForbidden)
+	invalid := fmt.Errorf("%w: the transfer token is invalid, has expired, has been replaced or has already been used", room.ErrForbidden)
 	c, err := k.Keyring.CheckGuest(token.Transfer, a.cfg.Now(), in.Body.Transfer)
 	if err != nil {
 		return nil, invalid
@@ -346,5 +358,5 @@ func (a *routes) redeemTransfer(ctx context.Context, in *redeemCall) (*guestAnsw
 	case err != nil:
 		return nil, err
 	}
-	return a.resumeGuest(ctx, k, c, a.browserSecret(ctx, in.Cookies)) // this browser's own secret may still lack the prefix
+	return a.resumeGuest(ctx, k, a.browserOf(ctx, in.Cookies), c)
 }

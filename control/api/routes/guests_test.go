@@ -170,10 +170,10 @@ func TestGuestTransfer(t *testing.T) {
 
 	phone.want(204, "DELETE", "/v1/guests/token", "", "")
 	phone.wantRenewal(`{}`, nil, nil)
-	if phone.join("Bob").user != bob {
-		t.Error("after signing out, the phone is not its own guest again")
+	if next := phone.join("Cyd").user; next == bob || next == user {
+		t.Error("after signing out, the phone is an earlier guest again")
 	}
-	ada.wantRenewal(`{}`, user, "Ada")
+	ada.wantRenewal(`{}`, user, "Ada on the phone")
 }
 
 func TestGuestSignOutAndBanReachEveryDevice(t *testing.T) {
@@ -215,9 +215,67 @@ func TestGuestSignOutAndBanReachEveryDevice(t *testing.T) {
 	wantSignedOut(ada)
 	ada.want(204, "DELETE", "/v1/guests/token", "", "")
 	wantSignedOut(ada) // the browser's secret does not sign it in either
-	n.want(200, "GET", "/v1/profile", ada.join("Ada").token, "")
-	if ada.user != user {
-		t.Error("the first browser cannot return to its guest")
+	n.want(200, "GET", "/v1/profile", ada.join("Bob").token, "")
+	if ada.user == user {
+		t.Error("the next guest in the first browser is the one who signed out")
 	}
-	ada.wantRenewal(`{}`, user, "Ada")
+	ada.wantRenewal(`{}`, ada.user, "Bob")
+}
+
+func TestNextGuestAfterSignOut(t *testing.T) {
+	for name, signOut := range map[string]func(first *guestBrowser){
+		"this device": func(first *guestBrowser) { first.want(204, "DELETE", "/v1/guests/token", "", "") },
+		"all devices, from another": func(first *guestBrowser) {
+			phone := newGuestBrowser(first.n)
+			phone.want(200, "POST", redeemPath, "", first.transfer())
+			phone.want(200, "POST", "/v1/guests/sign-out", phone.token, "")
+		},
+		"without a refresh token": func(first *guestBrowser) {
+			first.n.want(204, "POST", "/v1/profile/sign-out", first.token, "")
+			delete(first.cookies, refreshCookie)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n, clock := newGuestNode(t)
+			host, b := bearer(t, "olga", nil), newGuestBrowser(n).join("Ada")
+			ada, banned, other := b.user, n.room(host), n.room(host)
+			n.want(200, "DELETE", banned+"/participants/"+ada, host, `{"ban":true,"reason":"noise"}`)
+			signOut(b)
+			clock.advance(2 * time.Second)
+			for range 2 { // the ban outlasts a renewal and a second sign-out
+				if b.join("Bob").user == ada {
+					t.Fatal("Bob has Ada's identity")
+				}
+				b.wantRenewal(`{}`, b.user, "Bob")
+				if a := n.want(403, "POST", banned+"/requests", b.token, ""); a.slug() != "banned" {
+					t.Errorf("a request in the room that banned Ada: %s", a.raw)
+				}
+				if a := n.want(403, "GET", banned+"/events", b.token, ""); strings.Contains(a.raw, "noise") {
+					t.Errorf("Bob sees the reason for Ada's ban: %s", a.raw)
+				}
+				n.want(200, "POST", other+"/requests", b.token, "")
+				b.want(204, "DELETE", "/v1/guests/token", "", "")
+			}
+
+			n.must(n.people.Ban(t.Context(), "olga", rotunda.UserID(ada), "spam"))
+			b.want(403, "POST", "/v1/guests", "", `{"name":"Cyd"}`)
+			n.must(n.people.Unban(t.Context(), "olga", rotunda.UserID(ada)))
+			own := n.room(b.join("Cyd").token)
+			n.want(200, "DELETE", own+"/participants/"+ada, b.token, `{"ban":true}`)
+			n.want(200, "PATCH", own, b.token, `{"title":"Still mine"}`)
+		})
+	}
+}
+
+func TestNewTransferRevokesTheEarlierOne(t *testing.T) {
+	n, clock := newGuestNode(t)
+	ada, phone := newGuestBrowser(n).join("Ada"), newGuestBrowser(n)
+	first, second := ada.transfer(), ada.transfer()
+	phone.want(403, "POST", redeemPath, "", first)
+	phone.want(200, "POST", redeemPath, "", second)
+	third := ada.transfer()
+	clock.advance(time.Minute)
+	fourth := phone.transfer()
+	newGuestBrowser(n).want(403, "POST", redeemPath, "", third)
+	newGuestBrowser(n).want(200, "POST", redeemPath, "", fourth)
 }

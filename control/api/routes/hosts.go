@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"hash/fnv"
 	"net/http"
+	"slices"
 	"strings"
+	"time"
 
 	"rotunda"
 	"rotunda/control/api"
@@ -80,7 +82,13 @@ func FindHost(ctx context.Context, r *api.Router, segment string) (h Host, ok bo
 	}
 	p, _ := a.ProfileOf(ctx, user)
 	h.Person, h.Avatar = personOf(user, p), p.Avatar
-	h.Person.Name = cmp.Or(p.Name, h.Rooms.Name)
+	var newest time.Time
+	for _, e := range slices.Concat(h.Rooms.Live, h.Rooms.Upcoming, h.Rooms.Ended) {
+		if e.CreatedAt.After(newest) {
+			newest = e.CreatedAt
+		}
+	}
+	h.Person.Name, _ = a.cfg.People.CurrentName(ctx, user, h.Rooms.Name, newest) // the page must work while the log is unavailable
 	return h, true
 }
 
@@ -101,7 +109,15 @@ func (a *routes) getHost(ctx context.Context, in *hostCall) (*api.BodyOf[hostBod
 		return nil, fmt.Errorf("host: %w", people.ErrUnknown)
 	}
 	q, counts, user := a.asOfNow(lobby.Query{}), a.ListenerCounts(), string(h.Person.User)
-	list := func(rooms []*lobby.Entry) []listedRoom { return listed(q, firstRooms(rooms), counts) }
+	list := func(rooms []*lobby.Entry) []listedRoom {
+		out := listed(q, firstRooms(rooms), counts)
+		for i := range out {
+			if out[i].Host == h.Person.User {
+				out[i].HostName = h.Person.Name
+			}
+		}
+		return out
+	}
 	body := hostBody{
 		Person: h.Person, Live: list(h.Rooms.Live), Upcoming: list(h.Rooms.Upcoming), Replays: list(h.Rooms.Replays),
 		Calendar: "/v1/hosts/" + user + "/calendar.ics",

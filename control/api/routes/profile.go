@@ -11,6 +11,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
 	"rotunda/control/people"
+	"rotunda/control/room"
 )
 
 // idsMax is how many people one call tells of.
@@ -76,14 +77,7 @@ func (a *routes) registerProfiles() {
 		About:      "Omitted fields are unchanged. A guest's profile is deleted 180 days after their last visit, unless they have a recovery key or a kept replay.",
 		NeedsToken: true, Errors: api.WriteErrors,
 		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
-	}, func(ctx context.Context, in *api.BodyOf[profileBody]) (*api.BodyOf[meBody], error) {
-		return a.editProfile(ctx, func(p *people.Profile) {
-			assign(&p.Name, in.Body.Name)
-			assign(&p.Bio, in.Body.Bio)
-			assign(&p.Hidden, in.Body.Hidden)
-			assign(&p.PodcastEmail, in.Body.PodcastEmail)
-		})
-	})
+	}, a.patchProfile)
 	api.Register(a, api.Operation{
 		ID: "forgetProfile", Storage: api.Personal, Method: http.MethodDelete, Path: me, Tag: tag, Summary: "Delete your profile",
 		About:      "Also deletes your recovery key, and your audio from all recordings, on all nodes within a minute.",
@@ -159,6 +153,32 @@ func (a *routes) me(c token.Claims) *api.BodyOf[meBody] {
 	out := &api.BodyOf[meBody]{Body: meBody{Person: personOf(c.User, p), Hidden: p.Hidden, Expires: c.Expires, PodcastEmail: p.PodcastEmail}}
 	out.Body.Name = cmp.Or(out.Body.Name, c.Name)
 	return out
+}
+
+func (a *routes) patchProfile(ctx context.Context, in *api.BodyOf[profileBody]) (*api.BodyOf[meBody], error) {
+	me, err := a.editProfile(ctx, func(p *people.Profile) {
+		assign(&p.Name, in.Body.Name)
+		assign(&p.Bio, in.Body.Bio)
+		assign(&p.Hidden, in.Body.Hidden)
+		assign(&p.PodcastEmail, in.Body.PodcastEmail)
+	})
+	if err == nil && in.Body.Name != nil {
+		a.renameHost(ctx, me.Body.User, me.Body.Name)
+	}
+	return me, err
+}
+
+// renameHost gives a user's scheduled rooms their new name. A failure is only logged, because a room also gets the name when its host starts it.
+func (a *routes) renameHost(ctx context.Context, user rotunda.UserID, name string) {
+	scheduled := a.cfg.Control.List(room.Scheduled)
+	for _, e := range scheduled.Entries() {
+		if e.Host != user || e.HostName == name {
+			continue
+		}
+		if _, err := a.cfg.Control.Do(ctx, e.ID, room.Actor{User: user, Name: name}, room.Edit{}); err != nil {
+			a.cfg.Logger.Warn("cannot update the host's name in a scheduled room", "room", e.ID, "error", err)
+		}
+	}
 }
 
 func (a *routes) editProfile(ctx context.Context, edit func(*people.Profile)) (*api.BodyOf[meBody], error) {

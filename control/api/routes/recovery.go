@@ -115,7 +115,7 @@ func (a *routes) redeemRecovery(ctx context.Context, in *recoverCall) (*guestAns
 	if second := now.Truncate(time.Second); errors.Is(a.cfg.People.Refused(token.Claims{User: c.User, Issued: second}), people.ErrRevoked) {
 		wait.Sleep(ctx, second.Add(time.Second).Sub(now))
 	}
-	out, err := a.resumeGuest(ctx, k, c, a.browserSecret(ctx, in.Cookies))
+	out, err := a.resumeGuest(ctx, k, a.browserOf(ctx, in.Cookies), c)
 	if err == nil { // a sign-out that has replaced the key meanwhile may be older than the new tokens
 		_, err = a.recoverGuest(ctx, in.Body.Key)
 	}
