@@ -294,7 +294,7 @@ func (p *speaker) requestToSpeak(ctx context.Context) error {
 		return fmt.Errorf("ask to speak: %w", err)
 	}
 	if !asked.Participants[p.User].Role.OnStage() { // invited users and interpreters need no approval
-		p.log.Info("asked to speak: waiting for a host's approval", "room", p.Link(ctx, p.room))
+		p.log.Info("asked to speak: waiting for a host's approval; your audio goes live as soon as you are on stage", "room", p.Link(ctx, p.room))
 	}
 	err := p.Watch(ctx, p.room, api.Events{Changed: func(v room.View) (more bool, err error) {
 		_, waiting := v.Requests[p.User]

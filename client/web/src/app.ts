@@ -1,4 +1,4 @@
-import type { Door, Identity } from "./client/core/api.ts";
+import type { Door, Identity, Profile } from "./client/core/api.ts";
 import { claimsOf, isGuest } from "./client/core/api.ts";
 import { Clock } from "./client/core/clock.ts";
 import { PageApi } from "./client/core/page-api.ts";
@@ -10,7 +10,7 @@ import { Store } from "./client/core/store.ts";
 import { Trust } from "./client/core/trust.ts";
 import { Writes } from "./client/core/writes.ts";
 import { BackgroundRoom } from "./client/room/background.ts";
-import { expired, Identities } from "./client/room/identity.ts";
+import { expired, Identities, signedOutKey } from "./client/room/identity.ts";
 import { keepInvitation, loadInvitation } from "./client/room/invitations.ts";
 import { rememberLanguage } from "./client/room/language-choice.ts";
 import { keepKey, loadKey } from "./client/room/links.ts";
@@ -75,6 +75,7 @@ export class App {
   /** The room that the user has started on this page. There, one tap opens the microphone and unmutes. */
   started = "";
   readonly #identities = new Identities();
+  #adopted: Profile | undefined; // the latest copy of the user's own profile
   #notes = 0;
   #renewing = false;
   #resuming: Promise<void> | undefined;
@@ -91,6 +92,9 @@ export class App {
     this.#arrive();
     void this.#knock();
     window.addEventListener("popstate", () => this.#arrive());
+    window.addEventListener("storage", ({ key }) => key === signedOutKey && location.reload());
+    document.addEventListener("visibilitychange", () => document.hidden || this.#checkName());
+    this.profiles.store.subscribe(() => this.#adoptName());
     chosenElsewhere((next) => void this.attempt(() => this.#speakHere(next)));
   }
 
@@ -145,13 +149,34 @@ export class App {
       .then((guest) => {
         if (this.#identities.load(null, null)?.user !== before?.user || (before && !isGuest(before.user))) return; // another user has signed in
         if (guest) this.#identities.keep(guest);
-        else if (guest === null || (before && expired(before.token, this.clock.now))) this.#identities.drop(null);
+        else if (guest === null && before) this.#signedOutElsewhere();
+        else if ((before && expired(before.token, this.clock.now))) this.#identities.drop(null);
         const { place, identity: shown, visit } = this.state.value;
         const identity = this.#identities.load(place.room, this.clock.now);
         this.state.set({ identity, visit: identity && !shown ? visit + 1 : visit });
       })
       .catch(() => undefined) // the next request tries again
       .finally(() => (this.#resuming = undefined)));
+  }
+
+  /** signedOutElsewhere handles a sign-out on another device. The link that is open may be the next user's, so its key stays. */
+  #signedOutElsewhere(): void {
+    this.signOut();
+    const { room, invitation, key } = this.state.value.place;
+    if (room !== null && isPrivate(room)) keepInvitation(room, invitation || key);
+  }
+
+  /** checkName fetches the user's profile, because they may have changed their name on another device. */
+  #checkName(): void {
+    const { identity } = this.state.value;
+    if (identity) this.profiles.want([identity.user]);
+  }
+
+  #adoptName(): void {
+    const { identity } = this.state.value;
+    const profile = this.profiles.store.value.known.get(identity?.user ?? "");
+    if (profile !== this.#adopted && profile?.name && profile.name !== identity?.name) this.renamed(profile.name);
+    this.#adopted = profile;
   }
 
   /** refreshDoor fetches the mesh's options again, because the operator may have changed them since the page loaded. It does not reject. */
@@ -269,6 +294,12 @@ export class App {
     this.state.set({ identity: undefined });
   }
 
+  /** signOut is like forget, and also deletes the user's name and keys from the browser. */
+  signOut(): void {
+    this.#identities.signOut();
+    this.state.set({ identity: undefined });
+  }
+
   /** renew replaces an identity that the node no longer takes by a new guest of the same name, and reports whether it could. */
   async renew(): Promise<boolean> {
     const { identity, door } = this.state.value;
@@ -278,8 +309,10 @@ export class App {
     this.forget();
     try {
       if (name === "" || account) return false; // nobody becomes a guest, or leaves the room to sign in, without being asked
-      if ((await renewGuest()) === null) return false; // a guest who was signed out must enter a name
-      await this.identify(name);
+      const guest = await renewGuest();
+      if (guest === null) return false; // a guest who was signed out must enter a name
+      if (guest) this.become(guest);
+      else await this.identify(name);
       return true;
     } catch {
       return false;
@@ -403,6 +436,7 @@ export class App {
       if (identity && identity.token !== now?.token && place.token === identity.token) this.note(text.trouble.name, true);
       this.state.set({ door, identity: now });
       if (!now && door.guests) await this.#resume(); // the storage may have been cleared
+      else this.#checkName();
     } catch {
       // the name's own refusal says what is wrong
     }

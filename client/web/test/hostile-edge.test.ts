@@ -8,6 +8,7 @@ import { usual } from "../src/client/room/settings.ts";
 import { inert } from "./inert.ts";
 
 const [core, edge] = ["https://core", "https://edge"];
+const accepted = { unmuteAtTurn: true };
 
 async function advance(ms: number): Promise<void> {
   for (let step = 0; step < 5; step++) {
@@ -127,7 +128,7 @@ class Visit {
   /** takeTurn asks to speak and goes live. */
   async takeTurn(): Promise<void> {
     await this.show(view("listener"));
-    await this.session.ask("");
+    await this.session.ask("", accepted);
     for (const room of [view("queued"), view("muted"), view("muted", "first"), view("unmuted", "first")]) await this.show(room);
     assert.ok(this.sending, "the user who asked is live");
   }
@@ -170,8 +171,25 @@ test("a withdrawn request does not open the microphone", async () => {
   for (const seed of seeds) {
     const visit = new Visit(seed);
     await visit.show(view("listener"));
-    await visit.session.ask("");
+    await visit.session.ask("", accepted);
     await visit.misbehave(() => visit.session.api.withdraw());
     assert.deepEqual([seed, visit.captures, visit.unmutes], [seed, 1, 0]);
+  }
+});
+
+test("a turn opens the microphone only for a user who accepted that in a room with turns", async () => {
+  const plain = (me: "listener" | "queued") => ({ ...view(me), rotation: undefined });
+  const cases = [
+    ["the host starts turns later", plain("listener"), accepted, [plain("queued")], 0],
+    ["the user was not told", view("listener"), {}, [view("queued")], 0],
+    ["the host stops turns and starts them again", view("listener"), accepted, [view("queued"), plain("queued")], 1],
+  ] as const;
+  for (const [name, first, options, then, captures] of cases) {
+    const visit = new Visit(0);
+    await visit.show(first);
+    await visit.session.ask("", options);
+    for (const room of [...then, view("queued"), view("muted", "first"), view("unmuted", "first")]) await visit.show(room);
+    assert.deepEqual([name, visit.captures, visit.unmutes, visit.session.shown.value.unmutesAtTurn], [name, captures, 0, false]);
+    visit.session.close();
   }
 });

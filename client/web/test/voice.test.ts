@@ -257,3 +257,18 @@ test("a file waits for an audio device that is slow to start, and fails if the d
   assert.deepEqual(await start(10_000), [true, []]);
   assert.deepEqual(await start(17_000), [false, ["Error: stopped"]]);
 });
+
+test("a speaker returns on air after a brief interruption, and stays muted after a call", async () => {
+  for (const [ms, open] of [
+    [4_000, true],
+    [30_000, false],
+  ] as const) {
+    const world = await onAir();
+    world.device("mute");
+    await world.pass(ms);
+    world.device("unmute");
+    await world.pass(2_000);
+    assert.deepEqual([ms, world.open, world.room.muted], [ms, open, !open]);
+    world.session.close();
+  }
+});

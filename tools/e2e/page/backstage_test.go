@@ -20,7 +20,7 @@ func TestPageSoundCheck(t *testing.T) {
 	ada.fill("Your name", "Ada")
 	ada.click(`//label[normalize-space(.)="Do a sound check first"]//input`, "sound check first")
 	ada.clickOn(`//dialog//button[@type="submit"]`)
-	ada.sees("Only people on stage can hear you.")
+	ada.sees("Only people on stage can hear you. If you are unmuted when the room starts, you go live.")
 	ada.press("Turn on microphone")
 	ada.until("sees her level", `document.querySelector(".backstage-meter meter").value > 0.2`, e2e.Patience)
 	ada.press("Unmute")

@@ -88,13 +88,20 @@ func TestPageGuestIdentity(t *testing.T) {
 	phone.press("Sign in")
 	phone.sees("This link is no longer valid")
 
-	ada.closes()
+	phone.storedGuest(url).Call("PATCH", "/v1/profile", `{"name":"Augusta"}`, http.StatusOK, nil)
+	ada.open(url + "/")
+	ada.until("has the name from her other device", `document.querySelector("button.who")?.textContent.includes("Augusta")`, e2e.Patience)
+	ada.run(`localStorage.setItem("rotunda.invitation.room", "key"), true`)
 	ada.click(`//button[@class="who"]`, "the profile")
 	ada.press("Sign out")
-	ada.sees("Sign out of all devices")
+	ada.sees("Get a recovery link")
 	ada.screen("sign-out")
 	ada.press("Sign out of all devices")
 	ada.sees("You are signed out.")
+	ada.until("keeps no name and no key", `!/Augusta|invitation/.test(JSON.stringify(localStorage))`, e2e.Patience)
+	if ada.opensRoom(url, "The next user's room"); ada.storedGuest(url).User == user {
+		t.Error("the browser's next guest is the one who signed out")
+	}
 	phone.run(expireStoredToken)
 	phone.open(url + "/")
 	phone.until("is signed out too", `!localStorage.getItem("rotunda.identity")`, e2e.Patience)

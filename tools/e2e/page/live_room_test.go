@@ -25,6 +25,8 @@ func TestPageTurnOnSlowDevice(t *testing.T) {
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.until("sees the mode", `document.querySelector(".chip.mode")?.textContent === "Turns"`, e2e.Patience)
+	bob.sees("Your microphone turns on when your turn begins.")
+	bob.screen("turns-rule")
 	bob.press("Ask to speak")
 	bob.sees("Your turn:")
 	bob.until("is about to connect the microphone", `window.testHeld !== undefined`, e2e.Patience)
@@ -35,6 +37,20 @@ func TestPageTurnOnSlowDevice(t *testing.T) {
 	bob.run(`(window.testHeld(), true)`)
 	bob.sees("You are live")
 	bob.doesNotSee("muted by a host")
+
+	// He asks again while the room has no turns, so the next turn needs his tap.
+	ada.Call("PATCH", "/v1/rooms/"+room.ID, `{"mode":"discussion"}`, http.StatusOK, nil)
+	bob.press("More")
+	bob.press("Stop speaking")
+	bob.press("Ask to speak")
+	bob.sees("Your hand is raised.")
+	ada.Call("PATCH", "/v1/rooms/"+room.ID, `{"mode":"rotation"}`, http.StatusOK, nil)
+	bob.sees("Your turn:")
+	bob.sees("Start speaking")
+	bob.run(tile("Bob", "muted", "true"))
+	bob.screen("turns-needs-a-tap")
+	bob.press("Start speaking")
+	bob.sees("You are live")
 }
 
 // A host on a phone sees the stage while recording, a pin and turns are on, and finds each action where it is expected.

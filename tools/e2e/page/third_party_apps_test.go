@@ -75,6 +75,7 @@ func TestExamplePages(t *testing.T) {
 		}
 		return false
 	})
+	bob.press("Unmute")
 	eve.hears(bobsVoice, false)
 	bob.press("Mute")
 	bob.sees("Unmute")

@@ -234,8 +234,11 @@ export interface Room {
   mute(): Promise<void>;
   /** resolveUnsent adds the speech in state.unsent to the recording, or discards it. */
   resolveUnsent(add: boolean): void;
-  /** ask requests to speak. The optional note tells the host the topic. */
-  ask(note?: string): Promise<void>;
+  /**
+   * ask requests to speak. The optional note tells the host the topic. If the room has timed turns, unmuteAtTurn opens the microphone when
+   * the user's turn begins. Set it only if you have told the user so.
+   */
+  ask(note?: string, options?: { unmuteAtTurn?: boolean }): Promise<void>;
   react(emoji: Emoji): Promise<void>;
   /** setVolume sets the playback volume, from 0 to 1. Phones may ignore it in favour of their volume buttons. */
   setVolume(volume: number): void;

@@ -15,7 +15,7 @@ async function call(method: string, path: string, token?: string, body?: unknown
   return response;
 }
 
-/** createTransfer starts signing the guest in on another device. */
+/** createTransfer starts signing the guest in on another device. The guest's earlier transfers stop working. */
 export async function createTransfer(token: string): Promise<Transfer> {
   return (await call("POST", "/v1/guests/transfers", token)).json() as Promise<Transfer>;
 }
@@ -47,7 +47,7 @@ export async function signOutEverywhere(token: string): Promise<string> {
   return ((await (await call("POST", "/v1/guests/sign-out", token)).json()) as { key?: string }).key ?? "";
 }
 
-/** signOut deletes this browser's refresh token. If a bearer token is given, it first revokes the user's tokens on all devices. */
+/** signOut removes the guest from this browser's cookies. If a bearer token is given, it first revokes the user's tokens on all devices. */
 export async function signOut(everywhere?: string): Promise<void> {
   if (everywhere) await call("POST", "/v1/profile/sign-out", everywhere);
   await call("DELETE", "/v1/guests/token");

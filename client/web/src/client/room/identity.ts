@@ -1,10 +1,14 @@
 import type { Identity } from "../core/api.ts";
 import { claimsOf, isGuest } from "../core/api.ts";
-import { readStored, store } from "./storage.ts";
+import { deleteStored, readStored, store } from "./storage.ts";
 
 const key = "rotunda.identity";
 const nameKey = "rotunda.name";
 const unnamedKey = "rotunda.unnamed";
+/** The stored values that belong to the user and not to the device. */
+const personal = /^rotunda\.(identity|name|unnamed|invitation|link|key|polls|reports)(\.|$)/;
+/** The value of this key changes at each sign-out, which notifies the browser's other tabs. */
+export const signedOutKey = "rotunda.signedOut";
 
 /** Seconds before its end from which a token is no longer used: nobody should fall out of a room they just joined. */
 const marginSeconds = 60;
@@ -70,6 +74,12 @@ export class Identities {
   drop(room: string | null): void {
     if (room !== null && readStored(`${key}.${room}`) !== null) store(`${key}.${room}`, null);
     else store(key, null);
+  }
+
+  /** signOut deletes everything that the browser's next user must not have: tokens, the name, and the keys of private rooms. */
+  signOut(): void {
+    deleteStored(personal);
+    store(signedOutKey, String(Date.now()));
   }
 
   /** name is what the person was called the last time, or "". */

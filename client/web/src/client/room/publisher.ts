@@ -1,3 +1,4 @@
+import { assignment } from "../core/interpretation.ts";
 import type { Line } from "../core/line.ts";
 import { off } from "../core/line.ts";
 import { Problem } from "../core/problem.ts";
@@ -35,11 +36,12 @@ export class Publisher {
   #closes = 0; // the number of calls to close, by which a pending call detects that it was cancelled
   #requesting = false; // a request for a turn is in flight, so the microphone must stay acquired
   #mutes = 0; // the number of times that the user has muted
-  #turn: { queued: boolean; expires: number } | undefined; // set while a request to speak from this device awaits its turn
+  #turn: { queued: boolean; expires: number } | undefined; // set while a request to speak from this device may unmute at its turn
   #unmuting: ReturnType<typeof setTimeout> | undefined; // runs while the feed may not show the user's unmute yet
   #prepared = false; // the client has already tried to acquire the microphone for the next turn
   #suspended = false; // see suspended
   #unmuteAfterInterruption = false;
+  #interruptedAt = 0; // when the system took the open microphone
   #unmuteWhenConnected = false;
   #muteDue = Infinity; // when to send a mute that the room has not received
   #backfills = false; // backfill is loading or running
@@ -58,10 +60,8 @@ export class Publisher {
   /** requested records a request of the user or their app. It is called as each request about the room starts. */
   requested(method: string, path: string, done: Promise<unknown>): void {
     if (method === "GET") return;
-    if (/\/requests(\?|$)/.test(path)) {
-      const turn = (this.#turn = method === "POST" ? { queued: false, expires: Infinity } : undefined);
-      done.catch(() => turn === this.#turn && (this.#turn = undefined));
-    } else if (path.endsWith(`/participants/${encodeURIComponent(this.#session.me ?? "")}/mute`)) {
+    if (/\/requests(\?|$)/.test(path)) this.cancelTurn();
+    else if (path.endsWith(`/participants/${encodeURIComponent(this.#session.me ?? "")}/mute`)) {
       this.#setSelfMuted(method === "POST");
       if (method === "POST") return void done.catch((error: unknown) => refused(error) || (this.#muteDue = Date.now() + muteRetryMs));
       const confirmed = () => this.#session.shown.value.selfMuted || this.#setSelfMuted(false);
@@ -88,7 +88,7 @@ export class Publisher {
     const { selfMuted, playing } = this.#session.shown.value;
     const open = !selfMuted || playing || this.#unmuteAfterInterruption || this.#unmuteWhenConnected;
     this.#mutes++;
-    this.#turn = undefined;
+    this.cancelTurn();
     this.#unmuteAfterInterruption = this.#unmuteWhenConnected = false;
     if (!open) return;
     this.#muteDue = Date.now() + sleepMs; // the connection may only appear to be up, while the user speaks from another device
@@ -98,7 +98,9 @@ export class Publisher {
 
   /** cancelTurn keeps the microphone closed even if the user's turn comes. */
   cancelTurn(): void {
+    if (!this.#turn) return;
     this.#turn = undefined;
+    this.#session.shown.set({ unmutesAtTurn: false });
   }
 
   #setSelfMuted(selfMuted: boolean): void {
@@ -114,16 +116,21 @@ export class Publisher {
   }
 
   /**
-   * ask requests to speak. In a room with timed speaking turns it acquires the microphone first, because the turn may
-   * start immediately and the permission prompt must not use up the user's time.
+   * ask requests to speak. unmuteAtTurn says that the user has accepted that their turn opens the microphone, and applies only while the room
+   * has turns. It then acquires the microphone first, because the turn may start immediately and the permission prompt must not use up the user's time.
    */
-  async ask(note: string): Promise<void> {
-    if (!this.#session.shown.value.view?.rotation) return this.#session.api.request(note);
+  async ask(note: string, unmuteAtTurn: boolean): Promise<void> {
+    if (!unmuteAtTurn || !this.#session.shown.value.view?.rotation) return this.#session.api.request(note);
     this.#requesting = true;
     try {
       await this.#acquire();
-      if (this.#microphone) await this.#session.api.request(note); // otherwise the user left during the permission prompt
+      if (!this.#microphone) return; // the user left during the permission prompt
+      const sent = this.#session.api.request(note); // cancels an earlier turn
+      this.#turn = { queued: false, expires: Infinity };
+      this.#session.shown.set({ unmutesAtTurn: true });
+      await sent;
     } catch (error) {
+      this.cancelTurn();
       if (!onStage(this.#session.role)) this.close();
       throw error;
     } finally {
@@ -240,9 +247,10 @@ export class Publisher {
 
   /**
    * syncTurn acquires the microphone when the user is next in the queue, unmutes it when their speaking turn starts,
-   * and releases it when it is not needed. One request to speak from this device is good for one turn.
+   * and releases it when it is not needed. One call of ask is good for one turn, unless the host stops the turns.
    */
   syncTurn(before: View | null, view: View): void {
+    if (!view.rotation) this.cancelTurn();
     const turn = this.#turn;
     if (turn && place(view, this.#session.me) > 0) turn.queued = true;
     else if (turn && (turn.queued || onStage(this.#session.role))) turn.expires = Math.min(turn.expires, Date.now() + feedLagMs); // the turn is a later event
@@ -259,6 +267,13 @@ export class Publisher {
     if (asked && before && beginsTurn(before, view, this.#session.me)) void this.#startTurn();
     else if (onStage(this.#session.role)) this.#connectIfReady();
     else if (!next && !this.#requesting) this.close();
+  }
+
+  /** syncAudience cancels a pending unmute if other listeners would hear it than when the user unmuted. */
+  syncAudience(before: View, view: View): void {
+    const { me } = this.#session;
+    if (before.state === view.state && assignment(before, me) === assignment(view, me)) return;
+    this.#unmuteAfterInterruption = this.#unmuteWhenConnected = false;
   }
 
   /**
@@ -347,10 +362,10 @@ export class Publisher {
     this.open().catch((error: unknown) => this.#report(error));
   }
 
-  /** startTurn connects and unmutes the microphone without a user gesture, because the user asked for this turn. */
+  /** startTurn connects and unmutes the microphone without a user gesture, because the user accepted that when they asked. */
   async #startTurn(): Promise<void> {
     const mutes = this.#mutes;
-    this.#turn = undefined;
+    this.cancelTurn();
     try {
       await this.open();
       if (this.#microphone && !this.#session.pushToTalk && mutes === this.#mutes) await this.setMuted(false);
@@ -401,7 +416,7 @@ export class Publisher {
 
   /**
    * interrupted mutes the user in the room while the system has taken the microphone, for example for a phone call, and
-   * unmutes them afterwards.
+   * unmutes them afterwards if that was brief. After a longer interruption, the user may not expect to be heard.
    */
   async #interrupted(is: boolean): Promise<void> {
     const open = !isMuted(this.#session);
@@ -410,11 +425,12 @@ export class Publisher {
       if (is && open) {
         const muting = this.setMuted(true);
         this.#unmuteAfterInterruption = true;
+        this.#interruptedAt = Date.now();
         this.#options.news({ is: "mic-taken" });
         await muting;
       } else if (!is && this.#unmuteAfterInterruption) {
         this.#unmuteAfterInterruption = false;
-        await this.setMuted(false);
+        if (Date.now() - this.#interruptedAt < sleepMs) await this.setMuted(false);
       }
     } catch (error) {
       this.#options.failed(error);

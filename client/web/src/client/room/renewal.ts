@@ -4,7 +4,7 @@ import { expired } from "./identity.ts";
 
 /**
  * renewGuest returns a new token for the guest that the browser's cookies identify, undefined if there is none, or null if the
- * guest was signed out of all devices. It asks the node that served the page, because no other node receives the cookies. It rejects
+ * guest has signed out. It asks the node that served the page, because no other node receives the cookies. It rejects
  * if that node cannot tell.
  */
 export async function renewGuest(name?: string): Promise<Identity | null | undefined> {

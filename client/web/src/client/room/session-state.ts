@@ -57,6 +57,7 @@ export interface SessionState {
   quiet: boolean; // nobody else has spoken for a while
   wasAway: boolean; // the user is muted because of a sleep or a long outage
   selfMuted: boolean; // the user has not unmuted on this device since they were last muted
+  unmutesAtTurn: boolean; // the user has accepted that their next turn opens the microphone
   muting: boolean; // a mute or unmute request is in flight
   held: boolean; // the push-to-talk button or key is down
   node: string | null; // the name of the current node, if known
@@ -157,6 +158,7 @@ export function initialState(settings: Settings): SessionState {
     quiet: false,
     wasAway: false,
     selfMuted: true,
+    unmutesAtTurn: false,
     muting: false,
     held: false,
     node: null,

@@ -315,8 +315,8 @@ export class Session implements SessionContext {
 
   // The microphone methods are documented on Publisher.
 
-  ask(note: string): Promise<void> {
-    return this.#publisher.ask(note);
+  ask(note: string, { unmuteAtTurn = false }: { unmuteAtTurn?: boolean } = {}): Promise<void> {
+    return this.#publisher.ask(note, unmuteAtTurn);
   }
 
   openMicrophone(): Promise<void> {
@@ -375,6 +375,7 @@ export class Session implements SessionContext {
     }
     this.earlier.viewChanged(before, view);
     this.#syncLanguage(before, view);
+    if (before) this.#publisher.syncAudience(before, view);
     this.#publisher.syncTurn(before, view);
     this.#publisher.syncMute();
     if (before && before.policy?.quality !== view.policy?.quality) this.#publisher.microphone?.move(); // the bitrate is negotiated

@@ -25,6 +25,16 @@ export function store(key: string, value: string | null): boolean {
   }
 }
 
+/** deleteStored deletes the values whose keys match. */
+export function deleteStored(keys: RegExp): void {
+  for (const key of memory.keys()) if (keys.test(key)) memory.delete(key);
+  try {
+    for (const storage of [localStorage, sessionStorage]) for (const key of Object.keys(storage)) if (keys.test(key)) storage.removeItem(key);
+  } catch {
+    // the browser stores nothing
+  }
+}
+
 /** readJSON returns a stored JSON value, or undefined if there is none or it is damaged. */
 export function readJSON<T>(key: string): T | undefined {
   try {

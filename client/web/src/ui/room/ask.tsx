@@ -12,7 +12,7 @@ export function AskSheet({ session, view, open }: StatusProps): JSX.Element {
   const [{ note }, change, discard] = useDraft(`request ${view.id}`, () => ({ note: "" }));
   const [busy, run] = useBusy();
   const send = async () => {
-    await session.ask(note.trim());
+    await session.ask(note.trim(), { unmuteAtTurn: !!view.rotation });
     discard();
     open(null);
   };
@@ -27,6 +27,7 @@ export function AskSheet({ session, view, open }: StatusProps): JSX.Element {
           <span>{text.room.askNote}</span>
           <input dir="auto" maxLength={280} autocomplete="off" value={note} onInput={(event) => change({ note: event.currentTarget.value })} />
         </label>
+        {view.rotation && <p class="soft">{text.turns.opens}</p>}
         <Footer>
           <button type="submit" form="ask-form" class="primary" disabled={busy}>
             <Hand />

@@ -79,7 +79,7 @@ function Backstage({ session, view, open }: Props): JSX.Element {
       )}
       <div class="before-start">
         <p role="status">
-          <strong>{text.backstage.title}</strong> · {text.backstage.lead}
+          <strong>{text.backstage.title}</strong> · {text.backstage.lead} {text.backstage.opens}
         </p>
         <div class="backstage-check">
           <Meter session={session} />

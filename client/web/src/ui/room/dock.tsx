@@ -40,7 +40,7 @@ export function Dock({ session, view, open }: { session: Session; view: View; op
 /** Inside is the bar of somebody who hears the room: what they can do next, and then what is always in the same place. */
 function Inside({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
   const app = useApp();
-  const { blocked } = useStore(session.shown);
+  const { blocked, unmutesAtTurn } = useStore(session.shown);
   const [reacting, setReacting] = useState(false);
   const inviter = session.me === undefined ? undefined : view.invitations[session.me]?.by;
   const waiting = place(view, session.me);
@@ -61,10 +61,11 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
             {waiting === 1 ? text.room.next : text.room.place({ n: waiting })}
             <span class="soft">
               <Wait view={view} place={waiting} />
-              {view.rotation && <> {text.turns.opens}</>}
+              {unmutesAtTurn && <> {text.turns.opens}</>}
             </span>
           </p>
         )}
+        {view.rotation && inviter === undefined && waiting === 0 && !onStage(session.role) && mayAsk(view, session.me) && <p class="soft">{text.turns.opens}</p>}
       </div>
       {reacting && reacts && <Reactions session={session} />}
       <div class="dock-row">
@@ -252,5 +253,6 @@ function Ask({ session, view, open }: Parameters<typeof Dock>[0]): JSX.Element {
   const [busy, run] = useBusy();
   const reason = view.raid ? text.room.raided : view.policy?.requests === "closed" ? text.room.closed : text.room.invitedOnly;
   if (!mayAsk(view, session.me)) return <p class="dock-closed">{reason}</p>;
-  return <ActionButton icon={<Hand />} label={text.room.ask} disabled={busy} onClick={() => void run(() => ifAbleToSpeak(open, () => session.ask("")))} />;
+  const ask = () => session.ask("", { unmuteAtTurn: !!view.rotation }); // Inside shows that rule above this button
+  return <ActionButton icon={<Hand />} label={text.room.ask} disabled={busy} onClick={() => void run(() => ifAbleToSpeak(open, ask))} />;
 }

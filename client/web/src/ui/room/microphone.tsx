@@ -22,7 +22,7 @@ const noNotice = { fault: "", state: "", talking: false };
 /** microphoneNotice holds a fault that needs the user now, the reason why they are muted, and whether they are talking while muted. */
 export const microphoneNotice = new Store(noNotice);
 
-/** MicrophoneButton turns the microphone on, and then unmutes and mutes it. For a host who has just started the room, turning it on also unmutes. */
+/** MicrophoneButton turns the microphone on, and then unmutes and mutes it. For a host who has just started the room, and during the user's turn, one tap does both. */
 export function MicrophoneButton({ session, view, open: openSheet }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
   const app = useApp();
   const state = useStore(session.shown);
@@ -38,7 +38,7 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
   // Android can silence the microphone of a hidden page, where only a sound reaches the speaker.
   useUnheard(state.stalled || (voice === "silent" && document.hidden), () => isOpen(voiceOf(session)));
   const starting = state.microphone !== "on" || (muted && state.voice.at !== "up" && attempts(state.voice) === 0);
-  const direct = app.started === view.id && !push && !state.elsewhere && !silenced;
+  const direct = (app.started === view.id || view.rotation?.user === session.me) && !push && !state.elsewhere && !silenced;
 
   const press = () => {
     if (state.microphone === "off") {

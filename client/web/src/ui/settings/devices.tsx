@@ -5,14 +5,14 @@ import { createTransfer, signOut, signOutEverywhere, transferLinkOf } from "../.
 import { notificationsOf } from "../../notifications.ts";
 import "../../style/devices.css";
 import { text } from "../../text/text.ts";
-import { Dialog, Footer } from "../shared/dialog.tsx";
+import { Dialog, Footer, GoBack } from "../shared/dialog.tsx";
 import { discardDrafts } from "../shared/draft.ts";
 import { useApp, useBusy, useCopy, useNow } from "../shared/hooks.ts";
 import { Copy } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
 import { QR } from "../room/share.tsx";
 import { validToken, withCookies } from "./guest.ts";
-import { markUnsaved } from "./recovery.tsx";
+import { hasSavedLink, markUnsaved, RecoverySheet } from "./recovery.tsx";
 
 /** TransferSheet shows the link and QR code that sign the guest in on another device. */
 export function TransferSheet({ close }: { close: () => void }): JSX.Element {
@@ -48,16 +48,17 @@ export function TransferSheet({ close }: { close: () => void }): JSX.Element {
 }
 
 /**
- * SignOutSheet signs the guest out of this device or of all devices. Any of those devices may know the recovery link, so the latter also
- * replaces it. The page then shows the new link, because this sheet can close as soon as the token is refused.
+ * SignOutSheet offers a recovery link, and signs the guest out of this device or of all devices. Any of those devices may know the
+ * recovery link, so the latter also replaces it. The page then shows the new link, because this sheet can close as soon as the token is refused.
  */
 export function SignOutSheet({ close }: { close: () => void }): JSX.Element {
   const app = useApp();
   const [busy, run] = useBusy();
   const [failed, setFailed] = useState(false);
+  const [saving, setSaving] = useState(false);
   const forget = async () => {
     app.background.stop();
-    app.forget();
+    app.signOut();
     discardDrafts();
     await notificationsOf(app).forget();
     close();
@@ -79,10 +80,21 @@ export function SignOutSheet({ close }: { close: () => void }): JSX.Element {
     await signOut().catch(() => undefined); // the cookie's token is already revoked
     await forget();
   };
+  if (saving)
+    return (
+      <GoBack.Provider value={() => setSaving(false)}>
+        <RecoverySheet close={close} />
+      </GoBack.Provider>
+    );
   return (
     <Dialog title={text.devices.signOut} close={close}>
       <p aria-live="polite">{failed ? text.recovery.notReplaced : text.devices.signOutLead}</p>
       <Footer>
+        {!failed && !hasSavedLink(app.state.value.identity?.user) && (
+          <button type="button" class="primary" disabled={busy} onClick={() => setSaving(true)}>
+            {text.recovery.get}
+          </button>
+        )}
         {!failed && (
           <button type="button" class="plain" disabled={busy} onClick={() => void run(() => leave())}>
             {text.devices.signOutHere}

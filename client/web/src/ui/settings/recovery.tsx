@@ -23,6 +23,11 @@ export function markUnsaved(user: string | undefined): void {
   store(statusKey(user), "unsaved");
 }
 
+/** hasSavedLink reports whether this browser knows that a guest has saved their current link. */
+export function hasSavedLink(user: string | undefined): boolean {
+  return readStored(statusKey(user)) === "saved";
+}
+
 /** newRecoveryKey creates the guest's recovery key, or replaces it. */
 async function newRecoveryKey(app: App): Promise<string> {
   markUnsaved(app.state.value.identity?.user); // even a request that times out may have replaced the key

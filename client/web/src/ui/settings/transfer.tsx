@@ -27,7 +27,9 @@ export function TransferPage(): JSX.Element {
     history.replaceState(null, "", location.pathname); // keep the token out of the history
   }, [place]);
 
-  const { user, name, expires } = claimsOf(transfer);
+  const { user, name: linkName, expires } = claimsOf(transfer);
+  const name = useStore(app.profiles.store).known.get(user)?.name || linkName; // a recovery link may be older than the name
+  useEffect(() => app.profiles.want(user ? [user] : []), [user]);
   const recovers = isRecoveryKey(transfer);
   const invalid = user === "" || refused === transfer;
   if (invalid && recovers) return <Farewell title={text.devices.invalid} lead={text.recovery.invalidLead} />;
