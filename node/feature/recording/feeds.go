@@ -131,6 +131,9 @@ func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 	}
 	show.Email = profile.PodcastEmail
 	if len(show.Episodes) > 0 {
+		if name, _ := f.host.People.CurrentName(ctx, user, show.Name, rooms[0].CreatedAt); name == "" { // the profile was deleted since
+			show.Name = ""
+		}
 		show.Name, show.Bio, show.Avatar = cmp.Or(profile.Name, show.Name), profile.Bio, string(profile.Avatar)
 	}
 	var b bytes.Buffer

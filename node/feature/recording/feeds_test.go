@@ -207,6 +207,19 @@ func TestFeedListsEveryEpisode(t *testing.T) {
 	}
 }
 
+func TestFeedOmitsADeletedName(t *testing.T) {
+	st := newStation(t)
+	episode := st.publish("ada", time.Second)
+	named := func() bool {
+		return len(st.feed("ada", episode)) != 1 || strings.Contains(st.get("/feeds/ada.xml").Body.String(), "ADA")
+	}
+	before := named()
+	must(t, st.node.People.Forget(t.Context(), "olga", "ada"))
+	if after := named(); !before || after {
+		t.Errorf("the feed names its host: %t before the deletion and %t after it", before, after)
+	}
+}
+
 // With 100 episodes of an hour and an empty cache, a feed lists them all at once. Requests for all of them do not delay another host.
 func TestHundredEpisodesDelayNobody(t *testing.T) {
 	st := newStation(t)
