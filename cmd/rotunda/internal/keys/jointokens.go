@@ -27,7 +27,7 @@ func newJoinTokens(t *cli.Terminal) *cobra.Command {
 		Long: `Manage the reusable tokens with which autoscaled nodes join one region. "rotunda invite" replaces this command,
 except for pools of core nodes.
 
-  (umask 077 && rotunda join-tokens create --region eu-central --life 90d >join.token)
+  rotunda join-tokens create --region eu-central --life 90d | install -m 600 /dev/stdin join.token
   rotunda node --join fra-1.example.org --join-token-file join.token
 
 A token admits edges, which get none of the mesh's signing keys. One that was created with --trusted, or by
