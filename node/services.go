@@ -72,6 +72,7 @@ func (n *Node) runServices(ctx context.Context) error {
 	}
 	s := &services{log: log}
 	defer s.close(n.logger)
+	n.backUpBeforeStart(ctx, log)
 	stopping, stop := context.WithCancel(ctx) // canceled before the event streams end, so that they can notify their clients
 	defer stop()
 	if err := n.openCore(s); err != nil {
