@@ -11,10 +11,8 @@ const (
 	CapabilityMin Capability = 15
 	// CapabilityCutOut expires the audio of a speaker who is cut out of a kept replay.
 	CapabilityCutOut Capability = 16
-	// CapabilitySafeDefaults understands the log entries and rows that 0.9.0 added.
-	CapabilitySafeDefaults Capability = 17
 	// CapabilityCurrent is the capability of this version.
-	CapabilityCurrent = CapabilitySafeDefaults
+	CapabilityCurrent = CapabilityCutOut
 )
 
 // ReleaseMin is the oldest release from which a rolling upgrade is supported.
