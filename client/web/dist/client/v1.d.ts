@@ -187,8 +187,13 @@ export interface Room {
     mute(): Promise<void>;
     /** resolveUnsent adds the speech in state.unsent to the recording, or discards it. */
     resolveUnsent(add: boolean): void;
-    /** ask requests to speak. The optional note tells the host the topic. */
-    ask(note?: string): Promise<void>;
+    /**
+     * ask requests to speak. The optional note tells the host the topic. If the room has timed turns, unmuteAtTurn opens the microphone when
+     * the user's turn begins. Set it only if you have told the user so.
+     */
+    ask(note?: string, options?: {
+        unmuteAtTurn?: boolean;
+    }): Promise<void>;
     react(emoji: Emoji): Promise<void>;
     /** setVolume sets the playback volume, from 0 to 1. Phones may ignore it in favour of their volume buttons. */
     setVolume(volume: number): void;
@@ -270,7 +275,9 @@ export declare class RoomApi {
     /** erase deletes what is known of a room that is over, for good. */
     erase: () => Promise<void>;
     start: () => Promise<void>;
-    edit: (change: RoomDetails) => Promise<void>;
+    edit: (change: RoomDetails & {
+        skipLater?: boolean;
+    }) => Promise<void>;
     /** repeat sets the schedule of a recurring room, or stops the series. */
     repeat: (repeat: RoomDetails["repeat"]) => Promise<void>;
     /** recordSeries sets whether later occurrences are recorded. */
@@ -458,10 +465,12 @@ export interface View {
         joined: number;
     };
     visibility?: Visibility;
+    wasPublic?: boolean;
     admission?: {
         signedIn: boolean;
         members: string[];
         link: string;
+        retired?: boolean;
     };
     speakerLink?: {
         by: string;
@@ -471,6 +480,7 @@ export interface View {
         user: string;
         name?: string;
         at: string;
+        ban?: boolean;
     }>>;
     exempted?: string[];
     invitations: Record<string, {
@@ -529,6 +539,7 @@ export interface View {
         access?: "public" | "private";
         owner?: string;
         ownerName?: string;
+        shared?: boolean;
         suspended?: boolean;
         title?: string;
         description?: string;
@@ -599,6 +610,8 @@ export type News = {
 } | {
     is: "pin-proposed";
     name: string;
+} | {
+    is: "link-revoked-by-ban";
 } | {
     is: "link-revoked";
     link: LinkKind;

@@ -1,1 +1,0 @@
-import"./chunk-KFI22FOS.js";

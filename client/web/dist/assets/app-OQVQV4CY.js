@@ -1,0 +1,1 @@
+import"./chunk-IPLLTKL5.js";

@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-VSL6IK3S.js";import"./chunk-3MM35WRF.js";import"./chunk-UTBQ3OEB.js";import"./chunk-7E723TKM.js";import"./chunk-DNV6JSAJ.js";import"./chunk-2MUCV6NF.js";import"./chunk-LOFZ44OR.js";import"./chunk-2VDG5T6M.js";import"./chunk-H4HIF7UY.js";import"./chunk-KFI22FOS.js";export{a as ProfileSheet};

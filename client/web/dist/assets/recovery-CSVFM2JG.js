@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d}from"./chunk-2MUCV6NF.js";import"./chunk-LOFZ44OR.js";import"./chunk-H4HIF7UY.js";import"./chunk-KFI22FOS.js";export{b as RecoveryOffer,c as RecoverySheet,d as ReplacedLink,a as markUnsaved};
