@@ -112,6 +112,7 @@ type Rooms struct {
 	rings    atomic.Int32 // how many more rewind buffers may be allocated
 	rewinds  rewinds
 	counts   audience.ListenerCounts
+	waiting  waitingRooms
 	sessions struct{ listeners, speakers, players atomic.Int32 }
 	sockets  socketSet
 	degraded atomic.Bool // at the last call of Evacuate, a member or the log was unreachable
