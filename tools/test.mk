@@ -49,8 +49,8 @@ realtime = $(ROOMY) tools/realtime-test '$(1)' '$(patsubst rotunda/%,./%,$(2))' 
 # These packages have tests that depend on the real clock. The longest come first.
 REALTIME := $(addprefix rotunda/,node/rooms node/media client/bench cascade/gossip client/probe client/rtc node/media/turn)
 # These packages run etcd or whole nodes in real time. `make test` leaves them to CI.
-NODES := $(addprefix rotunda/,cmd/rotunda control/eventlog/etcd node/systemtest node/logadmin \
-  $(addprefix cmd/rotunda/internal/,cli operate serve sockets up))
+NODES := $(addprefix rotunda/,cmd/rotunda control/eventlog/etcd node/systemtest node/logadmin internal/sockets \
+  $(addprefix cmd/rotunda/internal/,cli operate serve up))
 # The other packages' results do not depend on the machine's speed. The meshes take longest, so they start first.
 VIRTUAL = $(filter-out $(REALTIME) $(NODES),$(shell $(GO) list ./node/meshtest/... ./...))
 
