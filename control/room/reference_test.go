@@ -33,7 +33,8 @@ const referenceIntro = "# Room events\n\n" +
 // afterTheEnd lists the events that can follow EventEnded.
 var afterTheEnd = []EventType{
 	EventSpoke, EventRecordReady, EventRecordMeasured, EventAttendanceReady, EventSeries, EventRecordKept, EventRecordEdited, EventRecordRefused, EventRecordKey, EventRecordDropped,
-	EventPollClosed, EventPollRemoved, EventQuestionRemoved, EventAdmission, EventReported, EventUnbanned, EventSettled, EventErased,
+	EventPollClosed, EventPollRemoved, EventQuestionRemoved, EventAdmission, EventLinkClosed, EventReported, EventUnbanned, EventSettled,
+	EventErased,
 }
 
 const referenceAfterTheEnd = "\n## Events after the end\n\n" +
