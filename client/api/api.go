@@ -17,6 +17,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -111,6 +112,8 @@ type Error struct {
 	Message       string `json:"error"` // error message in the admin API's format
 	Reason        string // why a node is not ready
 	Body          []byte `json:"-"` // the start of the response body
+
+	RetryAfter time.Duration `json:"-"` // 0: not given
 }
 
 func (e *Error) Error() string {
@@ -129,8 +132,8 @@ func HasStatus(err error, status int) bool {
 
 // Connect returns a client for a target without signing in. It is anonymous unless the target has a token.
 func Connect(at Target) *Client {
-	c := New(at.Base, &http.Client{CheckRedirect: checkRedirect})
-	if at.Network != nil { // otherwise all clients share the default transport's connections
+	c := New(at.Base, &http.Client{CheckRedirect: checkRedirect, Transport: at.Transport})
+	if at.Network != nil {
 		c.Network, c.http.Transport = at.Network, network.Transport(at.Network)
 	}
 	c.trust = newTrust(at.Base, c.bearer, c.http.Transport)
@@ -282,6 +285,9 @@ func (c *Client) Send(ctx context.Context, method, path string, body io.Reader, 
 	text, _ := io.ReadAll(io.LimitReader(res.Body, 64<<10)) // only for display, so truncation is harmless
 	_ = json.Unmarshal(text, refusal)                       // if it is not JSON, only the status is set
 	refusal.Status, refusal.Body = res.StatusCode, text
+	if seconds, err := strconv.Atoi(res.Header.Get("Retry-After")); err == nil && seconds > 0 {
+		refusal.RetryAfter = time.Duration(seconds) * time.Second
+	}
 	return nil, refusal
 }
 

@@ -2,11 +2,12 @@ package api
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -50,33 +51,65 @@ func (c *Client) Watch(ctx context.Context, id rotunda.RoomID, on Events) error 
 // feed reads one connection to the room's event feed. It fetches the room again after each change, because applying the
 // merge patch would save little here and need more code.
 func (c *Client) feed(ctx context.Context, id rotunda.RoomID, on Events) (more bool, err error) {
-	var refreshing sync.WaitGroup
-	defer refreshing.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	res, err := c.Send(ctx, http.MethodGet, RoomPath(id, "/events"), nil, "text/event-stream")
+	f, err := c.OpenFeed(ctx, id, false)
 	if err != nil {
 		return true, err
 	}
-	defer res.Body.Close()
-	refreshing.Go(func() { c.trust.keepFresh(ctx, res.Request.URL.String(), id) })
-	lines := bufio.NewScanner(res.Body)
-	lines.Buffer(nil, feedLineMax)
-	event := ""
-	for lines.Scan() {
-		if name, ok := strings.CutPrefix(lines.Text(), "event:"); ok {
-			event = strings.TrimSpace(name)
-		}
-		data, ok := strings.CutPrefix(lines.Text(), "data:")
-		if !ok || c.handleSideEvent(event, []byte(data), on) {
-			continue
-		}
+	return f.Read(ctx, on, func(string) (bool, error) {
 		v, err := c.Room(ctx, id)
 		if err != nil {
 			return true, err
 		}
-		if more, err := on.Changed(v); err != nil || !more {
-			return false, err
+		more, err := on.Changed(v)
+		return more && err == nil, err
+	})
+}
+
+// Feed is one connection to a room's event feed.
+type Feed struct {
+	Body io.ReadCloser // the caller may wrap it before Read
+
+	client *Client
+	room   rotunda.RoomID
+	url    string // after redirects
+}
+
+// OpenFeed connects to a room's event feed, which lasts until ctx ends. A brief feed is the one that a listener's page reads.
+// The caller must call Read.
+func (c *Client) OpenFeed(ctx context.Context, id rotunda.RoomID, brief bool) (*Feed, error) {
+	path := RoomPath(id, "/events")
+	if brief {
+		path += "?brief=true"
+	}
+	res, err := c.Send(ctx, http.MethodGet, path, nil, "text/event-stream")
+	if err != nil {
+		return nil, err
+	}
+	return &Feed{Body: res.Body, client: c, room: id, url: res.Request.URL.String()}, nil
+}
+
+// Read reads and closes the feed, and keeps the room token fresh meanwhile. For an event that changes the room, it calls changed
+// instead of on.Changed. It returns what changed has returned if that is false or an error. If the connection ends, more is true.
+func (f *Feed) Read(ctx context.Context, on Events, changed func(event string) (more bool, err error)) (more bool, err error) {
+	defer f.Body.Close()
+	var refreshing sync.WaitGroup
+	defer refreshing.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	refreshing.Go(func() { f.client.trust.keepFresh(ctx, f.url, f.room) })
+	lines := bufio.NewScanner(f.Body)
+	lines.Buffer(nil, feedLineMax)
+	event := ""
+	for lines.Scan() {
+		if name, ok := bytes.CutPrefix(lines.Bytes(), []byte("event:")); ok {
+			event = string(bytes.TrimSpace(name))
+		}
+		data, ok := bytes.CutPrefix(lines.Bytes(), []byte("data:"))
+		if !ok || f.client.handleSideEvent(event, data, on) {
+			continue
+		}
+		if more, err := changed(event); err != nil || !more {
+			return more, err
 		}
 	}
 	return true, lines.Err()

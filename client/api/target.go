@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strings"
 
@@ -21,7 +22,9 @@ type Target struct {
 	Invitation string         // key of a private room's invitation link; empty: none
 	Pin        bool           // the link has ?pin: use only this node
 
-	Network network.Network // how the node is reached, which is not part of the link; nil: the system's
+	// These say how the node is reached, which is not part of the link.
+	Network   network.Network   // nil: the system's
+	Transport http.RoundTripper // sends the HTTP requests if there is no Network; nil: all clients share the default transport
 }
 
 // ParseLink parses a node's address or a room's link: /r/{room}, ?token=… or #token=…, #speak=…, #key=…, ?pin. It accepts

@@ -32,7 +32,7 @@ var (
 	roomURL = regexp.MustCompile(`^/v1/(?:rooms/|edges.*[?&]room=)([\w-]+)`)
 	// mediaRequest matches the method and path of the requests that a room token with the scope "media" allows.
 	mediaRequest = regexp.MustCompile(strings.ReplaceAll(`^(\w+ ~/wh[ie]p(/.*)?|(GET|HEAD) (/v1/edges(/regions)?|~(/(events|participants|captions|audio|`+
-		`listen\.opus|rewind\.opus))?)|POST ~/(reactions|mute-all|requests/[^/]+/deny)|\w+ ~/participants/[^/]+/mute|`+
+		`listen\.opus|rewind\.opus))?)|POST ~/(reactions|playback|mute-all|requests/[^/]+/deny)|\w+ ~/participants/[^/]+/mute|`+
 		`PUT ~/(lock|raid|participants/[^/]+/silence))$`, "~", "/v1/rooms/[^/]+"))
 )
 
