@@ -1,8 +1,10 @@
 // Package bench is a load generator that runs thousands of listeners in one process against any WHEP endpoint. To the
 // server, each listener is a real client: it runs ICE with consent checks (RFC 8445, RFC 7675), a DTLS 1.2 handshake
 // and SRTP, offers RED and NACK, and sends a receiver report about every five seconds.
-// Listeners are cheap because one goroutine reads all
-// sockets and does all periodic work. A joined listener has no goroutine, timer or queue of its own.
+// Listeners are cheap because one goroutine reads all sockets and does all periodic work for their media.
+//
+// In a Rotunda room, each listener is a guest who follows referrals, shows edges only a room token, and waits in line at a
+// full mesh. With an event feed, it also leaves a draining node and sends playback reports.
 //
 // Every packet is timed and counted by its sequence number. A sample of the packets is decrypted and must be valid
 // Opus.
@@ -20,6 +22,9 @@ import (
 	"net/http"
 	"runtime"
 	"time"
+
+	"rotunda/client/api"
+	model "rotunda/control/room"
 )
 
 // Limits of a Config.
@@ -38,7 +43,7 @@ type Config struct {
 	Listeners   int              // 1 to ListenersMax
 	Duration    time.Duration    // how long to listen after all listeners have joined; at least one second
 	Ramp        float64          // joins per second; 0: as fast as the server answers
-	Concurrency int              // concurrent joins, 1 to ConcurrencyMax; 0: 32
+	Concurrency int              // concurrent joins, without listeners who wait in line; 1 to ConcurrencyMax; 0: 32
 	JoinWithin  time.Duration    // start measuring after this time even if joins are pending; 0: one minute plus the ramp time
 	Sample      int              // decrypt and check one in this many packets per listener; 0: 50
 	PacketMax   time.Duration    // maximum audio per packet (a=maxptime, RFC 8866 §6.4) in whole milliseconds; 0: the server chooses
@@ -49,10 +54,11 @@ type Config struct {
 	Speakers    int              // with Rooms: speakers per room
 	Voices      [][]SpeechPacket // with Rooms: the audio that speakers send in a loop; one for all of them, or one for each speaker of a room
 	Callers     bool             // with Rooms: the host does not speak, so the loudness ceiling applies to every speaker
-	Room        string           // the room's API URL; if set, each listener is a guest with an event feed; empty: audio only
-	Wait        bool             // with Room: connect while the room is scheduled, and measure the time from its start to the first speech
-	Churn       float64          // with Room: listeners replaced per second
-	Hands       int              // with Room: how many listeners ask to speak at once, at the halfway point
+	Room        api.Target       // the room of URL, if it is Rotunda's; each listener is a guest, unless it has a token and Feeds is false
+	Feeds       bool             // with Room: each listener has an event feed; false: audio only
+	Wait        bool             // with Feeds: connect while the room is scheduled, and measure the time from its start to the first speech
+	Churn       float64          // with Feeds: listeners replaced per second
+	Hands       int              // with Feeds: how many listeners ask to speak at once, at the halfway point
 	Progress    func(Progress)
 	Logger      *slog.Logger // nil: no logging
 }
@@ -62,6 +68,7 @@ type Progress struct {
 	Phase             Phase
 	Wanted, Joined    int
 	Failed, Gone      int
+	InLine            int // listeners who wait for a place
 	Packets, Missing  uint64
 	Elapsed, Duration time.Duration // of the current phase; Duration is 0 if the phase has no fixed length
 }
@@ -93,6 +100,9 @@ func (c Config) Validate() error {
 	}
 	if c.Rooms < 0 || c.Rooms > 0 && (c.Speakers < 1 || len(c.Voices) == 0 || c.Listeners%c.Rooms != 0) {
 		errs = append(errs, fmt.Errorf("invalid number of rooms %d: must not be negative, and each room needs audio, a speaker and an equal share of the listeners", c.Rooms))
+	}
+	if c.Rooms > 0 && c.stageSize() > model.StageMax {
+		errs = append(errs, fmt.Errorf("invalid number of speakers %d: a stage has at most %d users, including the host", c.Speakers, model.StageMax))
 	}
 	if c.speakers()+c.Listeners > ListenersMax {
 		errs = append(errs, fmt.Errorf("%d speakers and %d listeners exceed the limit of %d sessions", c.speakers(), c.Listeners, ListenersMax))

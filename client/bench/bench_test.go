@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"path"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -70,7 +71,7 @@ func (r *room) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		w.WriteHeader(http.StatusUnauthorized)
 		fmt.Fprint(w, `{"title":"no token"}`)
 	case q.Method == http.MethodDelete:
-		if s := r.sessions[strings.TrimPrefix(q.URL.Path, "/whep/")]; s != nil {
+		if s := r.sessions[path.Base(q.URL.Path)]; s != nil {
 			s.Close()
 			delete(r.sessions, s.ID())
 		}
@@ -86,7 +87,7 @@ func (r *room) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 			return
 		}
 		r.sessions[s.ID()] = s
-		w.Header().Set("Location", "/whep/"+s.ID())
+		w.Header().Set("Location", q.URL.Path+"/"+s.ID())
 		w.Header().Set("Content-Type", "application/sdp")
 		w.WriteHeader(http.StatusCreated)
 		fmt.Fprint(w, answer)

@@ -14,6 +14,8 @@ import (
 
 	"github.com/pion/rtcp"
 	"github.com/pion/srtp/v3"
+
+	"rotunda/client/api"
 )
 
 // A listener that misses packets requests exactly those, and reports the loss with the request.
@@ -95,7 +97,7 @@ func TestEachPageHasItsOwnTLSConnection(t *testing.T) {
 		if q.ProtoMajor == 2 {
 			overHTTP2.Add(1)
 		}
-		_, _ = w.Write([]byte(`{"token":"t"}`))
+		_, _ = w.Write([]byte(`{"token":"` + guestToken(1) + `"}`))
 	}))
 	server.EnableHTTP2 = true
 	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
@@ -105,11 +107,12 @@ func TestEachPageHasItsOwnTLSConnection(t *testing.T) {
 	}
 	server.StartTLS()
 	defer server.Close()
-	p := newPages(Config{Room: server.URL + "/v1/rooms/r", Listeners: listeners})
-	defer p.close()
+	cfg := Config{URL: server.URL, Room: api.Target{Base: server.URL, Room: "r"}, Feeds: true, Listeners: listeners}
+	c := &crowd{cfg: cfg, pages: newPages(cfg)}
+	defer c.pages.close()
 	for i := range listeners {
-		p.client(i).Transport.(*http.Transport).TLSClientConfig.RootCAs = server.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
-		if err := p.enter(t.Context(), i, func() {}); err != nil {
+		c.pages.all[i].transport.TLSClientConfig.RootCAs = server.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
+		if err := c.enter(t.Context(), i, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

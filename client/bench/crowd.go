@@ -20,11 +20,13 @@ import (
 type crowd struct {
 	cfg       Config
 	http      *whip.Client
-	pages     *pages // nil: sound alone
+	pages     *pages
 	rooms     *rooms // nil: there is one, and it is somebody else's
 	identity  identity
 	sockets   *sockets
-	listeners []listener
+	listeners []listener // a slot for each member, and the spare ones
+	spare     chan int   // slots for the sessions of listeners who move; never closed
+	moves     *joins
 	base      time.Time     // times are durations since then
 	asks      chan func()   // run by the reader, between packets; never closed
 	stop      chan struct{} // closed by close
@@ -32,11 +34,14 @@ type crowd struct {
 
 	packets atomic.Uint64 // for whoever shows progress
 
+	awaiting atomic.Bool // the room has not started yet
+
 	lastCheck atomic.Pointer[[]byte] // the newest consent check, which the replay attack repeats
 
 	// what follows belongs to the reader
 	stats    stats
 	past     counts // of listeners who have left since listening began
+	pastGone int    // those of them whose session had ended early
 	ages     histogram
 	captured bool // ages come from capture times in packets
 	fanout   fanout
@@ -68,11 +73,17 @@ func newCrowd(cfg Config) (*crowd, error) {
 	if err != nil {
 		return nil, err
 	}
+	members := cfg.speakers() + cfg.Listeners
 	c := &crowd{
 		cfg: cfg, http: whip.New(cfg.URL, cfg.Token, cfg.HTTP, cfg.Concurrency), pages: newPages(cfg), rooms: newRooms(cfg), identity: id, sockets: s,
-		listeners: make([]listener, cfg.speakers()+cfg.Listeners), base: base, asks: make(chan func()), stop: make(chan struct{}), done: make(chan struct{}),
+		listeners: make([]listener, members+cfg.Concurrency), spare: make(chan int, cfg.Concurrency), moves: newJoins(cfg),
+		base: base, asks: make(chan func()), stop: make(chan struct{}), done: make(chan struct{}),
 		pilot: -1, seed: maphash.MakeSeed(), plain: make([]byte, 0, datagramMax),
 	}
+	for i := range cfg.Concurrency {
+		c.spare <- members + i
+	}
+	c.awaiting.Store(cfg.Wait)
 	go c.read()
 	return c, nil
 }
@@ -88,9 +99,7 @@ func (c *crowd) close() {
 	}
 	c.sockets.close()
 	c.http.Close()
-	if c.pages != nil {
-		c.pages.close()
-	}
+	c.pages.close()
 }
 
 func (c *crowd) now() time.Duration { return time.Since(c.base) }
@@ -270,6 +279,24 @@ func (c *crowd) gone(l *listener, f fate) {
 	}
 }
 
+// retire adds a session's counts to the totals and frees its slot. The reader runs it.
+func (c *crowd) retire(slot int) {
+	l := &c.listeners[slot]
+	if l.joined.Load() {
+		c.past = c.past.plus(l.tally.counts().minus(l.then))
+		if l.fate != there {
+			c.pastGone++
+		}
+	}
+	if l.open.Load() {
+		c.sockets.closeOne(l.fd)
+	}
+	if c.pilot == slot {
+		c.pilot = -1
+	}
+	*l = listener{}
+}
+
 // begin starts the counts of listening. The reader runs it.
 func (c *crowd) begin() {
 	c.stats, c.past, c.ages, c.fanout.spread, c.delays = stats{}, counts{}, histogram{}, histogram{}, histogram{}
@@ -281,25 +308,19 @@ func (c *crowd) begin() {
 }
 
 // sum returns what everybody received since begin, and how many listeners are gone. The reader runs it.
-func (c *crowd) sum() (all counts, before counts, gone int) {
-	all = c.past
+func (c *crowd) sum() (all counts, gone int) {
+	all, gone = c.past, c.pastGone
 	for i := range c.listeners {
 		l := &c.listeners[i]
-		if !l.open.Load() || l.keys.Load() == nil {
+		if !l.joined.Load() {
 			continue
 		}
 		if l.fate != there {
 			gone++
 		}
-		n := l.tally.counts()
-		before.expected += l.then.expected
-		before.received += l.then.received
-		all.expected += n.expected - l.then.expected
-		all.received += n.received - l.then.received
-		all.duplicate += n.duplicate - l.then.duplicate
-		all.reordered += n.reordered - l.then.reordered
+		all = all.plus(l.tally.counts().minus(l.then))
 	}
-	return all, before, gone
+	return all, gone
 }
 
 // credential returns n random characters that ICE accepts (RFC 8839 §5.4).

@@ -10,15 +10,15 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
-
+	"rotunda/client/api"
 	"rotunda/client/whip"
 	"rotunda/internal/backoff"
+	"rotunda/internal/wait"
 )
 
 // Limits of a join. Checks are repeated faster than RFC 8445 §14.3 says: a listener tries one pair at a time.
 const (
-	joinMax      = 30 * time.Second // including the waits for a busy server
+	requestMax   = 30 * time.Second // including the waits for a busy server, but not the time in line
 	connectMax   = 10 * time.Second // from the answer to audio
 	checkFirst   = 100 * time.Millisecond
 	checksMax    = 4 // for one candidate: 100, 200, 400, 800 ms
@@ -50,192 +50,138 @@ type joinError struct {
 func (e *joinError) Error() string { return string(e.at) + ": " + e.err.Error() }
 func (e *joinError) Unwrap() error { return e.err }
 
-// joins are all joins of a load.
-type joins struct {
-	crowd *crowd
-
-	mu       sync.Mutex // guards what follows
-	took     histogram
-	joined   int
-	failed   map[stage]int
-	examples map[stage]string // the first error of each
-	deferred int
-}
-
-func newJoins(c *crowd) *joins {
-	return &joins{crowd: c, failed: map[stage]int{}, examples: map[stage]string{}}
-}
-
-// run has so many members of the crowd join from the first one on, at most Concurrency at once and Ramp a second. It returns when all have joined or failed,
-// JoinWithin is over, or ctx ends.
-func (j *joins) run(stopped context.Context, first, number int) {
-	cfg := j.crowd.cfg
-	ctx, cancel := context.WithTimeout(stopped, cfg.JoinWithin)
-	defer cancel()
-	limit := rate.Inf
-	if cfg.Ramp > 0 {
-		limit = rate.Limit(cfg.Ramp)
-	}
-	pace := rate.NewLimiter(limit, 1)
-	next := make(chan int) // closed here
-	var workers sync.WaitGroup
-	for range min(cfg.Concurrency, number) {
-		workers.Go(func() {
-			for i := range next {
-				j.one(ctx, stopped, i)
-			}
-		})
-	}
-	turns := 0
-	for ; turns < number && pace.Wait(ctx) == nil; turns++ {
-		select {
-		case next <- first + turns:
-			continue
-		case <-ctx.Done():
+// join takes member i of the crowd from its first request to the first audio packet. It returns the time from the offer to that packet.
+func (c *crowd) join(ctx context.Context, i int, t *ticket) (took time.Duration, err error) {
+	p := &c.pages.all[i]
+	defer func() {
+		if err != nil {
+			p.closeFeed()
 		}
-		break
+	}()
+	if err := c.enter(ctx, i, t); err != nil {
+		return 0, &joinError{following, err}
 	}
-	close(next)
-	workers.Wait()
-	if left := number - turns; left > 0 {
-		j.fail(j.end(stopped), fmt.Errorf("the join did not start within %v", cfg.JoinWithin), left)
+	follow := func(node string) error { return c.pages.follow(ctx, p, node, t) }
+	s, err := c.negotiate(ctx, p.media, c.rooms.speaks(i), t, follow)
+	if err != nil {
+		return 0, err
 	}
+	slot := int(p.slot.Load())
+	if took, err = c.attach(ctx, slot, s, t); err == nil {
+		err = follow(s.node)
+	}
+	if err != nil {
+		_ = c.endSession(ctx, p, slot) // the server times the session out
+		return 0, err
+	}
+	c.listeners[slot].joined.Store(true)
+	if c.cfg.Feeds {
+		c.stay(ctx, p, took)
+	}
+	return took, nil
 }
 
-// end returns why a join ended that was neither answered nor refused.
-func (j *joins) end(stopped context.Context) stage {
-	if stopped.Err() != nil {
-		return stopping
-	}
-	return missed
-}
-
-// fail counts failures.
-func (j *joins) fail(at stage, err error, n int) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.failed[at] += n
-	if j.examples[at] == "" {
-		j.examples[at] = err.Error()
-	}
-}
-
-// one has a listener join and records the result.
-func (j *joins) one(phase, stopped context.Context, i int) {
-	ctx, cancel := context.WithTimeout(phase, joinMax)
-	defer cancel()
-	took, err := j.crowd.join(ctx, i, func() {
-		j.mu.Lock()
-		defer j.mu.Unlock()
-		j.deferred++
-	})
-	if err == nil {
-		j.mu.Lock()
-		defer j.mu.Unlock()
-		j.joined++
-		j.took.add(took)
-		return
-	}
-	at := answering
-	if e := (*joinError)(nil); errors.As(err, &e) {
-		at = e.at
-	}
-	if phase.Err() != nil {
-		at = j.end(stopped)
-	}
-	j.fail(at, err, 1)
-}
-
-// join takes a listener from the request to the first audio packet and returns how long that took.
-func (c *crowd) join(ctx context.Context, i int, deferred func()) (time.Duration, error) {
-	if c.pages != nil {
-		if err := c.pages.enter(ctx, i, deferred); err != nil {
-			return 0, &joinError{following, err}
-		}
-	}
-	began := c.now()
-	l := &c.listeners[i]
-	l.session = newSession()
-	offer := offerOf(l.session.ufrag, l.session.pwd, c.identity.fingerprint, c.cfg.PacketMax)
-	if c.rooms.speaks(i) {
-		offer = speakingOffer(offer, l.session.ssrc)
+// negotiate posts an offer until a node accepts it. As the page does, it repeats the offer at the node that has given it a position
+// in line, and that node may then redirect it. It calls waitsAt with that node.
+func (c *crowd) negotiate(ctx context.Context, client whip.Client, speaks bool, t *ticket, waitsAt func(node string) error) (session, error) {
+	s := newSession()
+	offer := offerOf(s.ufrag, s.pwd, c.identity.fingerprint, c.cfg.PacketMax)
+	if speaks {
+		offer = speakingOffer(offer, s.ssrc)
 	} else {
 		offer = repairingOffer(offer)
 	}
-	opened, err := request(ctx, c.client(i), offer, deferred)
-	if err != nil {
-		return 0, &joinError{answering, err}
+	for {
+		var opened whip.Opened
+		t.offered = time.Now()
+		err := patiently(ctx, t, func(ctx context.Context) (err error) {
+			opened, err = client.Open(ctx, offer)
+			return err
+		})
+		refusal, refused := errors.AsType[*whip.Error](err)
+		if refused && refusal.Position > 0 {
+			client.Endpoint = refusal.URL
+			if err := waitsAt(originOf(refusal.URL)); err != nil {
+				return s, err
+			}
+			if t.waitInLine(max(time.Second, retryAfter(err))) {
+				continue
+			}
+		}
+		if err == nil {
+			s.resource, s.node = opened.Resource, originOf(opened.Endpoint)
+			if s.remote, err = parseAnswer(opened.Answer, hostOf(opened.Endpoint)); err == nil {
+				return s, nil
+			}
+			_ = deleteSession(ctx, &client, s.resource) // the server times the session out
+		}
+		return s, &joinError{answering, err}
 	}
-	l.session.resource = opened.Resource
-	if l.session.remote, err = parseAnswer(opened.Answer, hostOf(opened.Endpoint)); err != nil {
-		return 0, &joinError{answering, err}
-	}
+}
+
+// attach connects a negotiated session in a free slot. It returns the time from the offer to the first audio packet.
+func (c *crowd) attach(ctx context.Context, slot int, s session, t *ticket) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectMax)
 	defer cancel()
+	l, offered := &c.listeners[slot], t.offered.Sub(c.base)
+	l.session = s
 	j := &joining{check: newCheck(), paths: make(chan struct{}, 1), first: make(chan time.Duration, 1)}
-	if err := c.connect(ctx, i, j); err != nil {
+	defer l.joining.Store(nil)
+	if err := c.connect(ctx, slot, j); err != nil {
 		return 0, err
 	}
-	defer l.joining.Store(nil)
-	k, end, err := c.identity.handshake(ctx, j.wire, l.session.remote)
+	k, end, err := c.identity.handshake(ctx, j.wire, s.remote)
 	if err != nil {
 		return 0, &joinError{shaking, err}
 	}
 	defer end()
 	l.keys.Store(k)
-	if c.cfg.Wait {
-		return c.now() - began, nil
+	if c.awaiting.Load() {
+		return c.now() - offered, nil
 	}
 	select {
 	case first := <-j.first:
-		if c.rooms.speaks(i) {
-			return first - began, c.rooms.begin(ctx, i, l)
+		if c.rooms.speaks(slot) {
+			return first - offered, c.rooms.begin(ctx, slot, l)
 		}
-		return first - began, nil
+		return first - offered, nil
 	case <-ctx.Done():
 		return 0, &joinError{hearing, ctx.Err()}
 	}
 }
 
-// client opens and ends the session of listener i.
-func (c *crowd) client(i int) *whip.Client {
-	if c.pages == nil && c.rooms == nil {
-		return c.http
+// retryAfter returns when a busy server has asked for a request to be repeated (RFC 9110 §10.2.3), or 0 for any other outcome.
+func retryAfter(err error) time.Duration {
+	var status int
+	var after time.Duration
+	if e, ok := errors.AsType[*whip.Error](err); ok {
+		status, after = e.Status, e.RetryAfter
+	} else if e, ok := errors.AsType[*api.Error](err); ok {
+		status, after = e.Status, e.RetryAfter
 	}
-	own := *c.http
-	if c.rooms != nil {
-		own.Endpoint, own.Token = c.rooms.endpoint(i)
-		return &own
+	if status != http.StatusServiceUnavailable && status != http.StatusTooManyRequests {
+		return 0
 	}
-	if own.Token = c.pages.open[i].token; c.pages.secure {
-		own.HTTP = c.pages.client(i)
-	}
-	return &own
+	return min(after, waitMax)
 }
 
-// request posts the offer, and repeats it when a busy server says so (RFC 9110 §10.2.3).
-func request(ctx context.Context, client *whip.Client, offer string, deferred func()) (opened whip.Opened, err error) {
-	err = patiently(ctx, deferred, func() (err error) {
-		opened, err = client.Open(ctx, offer)
-		return err
-	})
-	return opened, err
-}
-
-// patiently repeats a request when the server says when. deferred is called each time.
-func patiently(ctx context.Context, deferred func(), ask func() error) error {
+// patiently repeats a request for as long as a busy server asks for that, but returns a position in line at once. It counts these
+// refusals for t, which may be nil.
+func patiently(ctx context.Context, t *ticket, request func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, requestMax)
+	defer cancel()
 	for n := 0; ; n++ {
-		err := ask()
-		var refusal *whip.Error
-		if !errors.As(err, &refusal) || refusal.RetryAfter == 0 || n == deferralsMax ||
-			refusal.Status != http.StatusServiceUnavailable && refusal.Status != http.StatusTooManyRequests {
+		err := request(ctx)
+		after := retryAfter(err)
+		if after == 0 || n == deferralsMax {
 			return err
 		}
-		deferred()
-		select {
-		case <-ctx.Done():
+		t.deferred()
+		if refusal, ok := errors.AsType[*whip.Error](err); ok && refusal.Position > 0 {
+			return err
+		}
+		if !wait.Sleep(ctx, after) {
 			return fmt.Errorf("%w; and then %w", err, ctx.Err())
-		case <-time.After(min(refusal.RetryAfter, waitMax)):
 		}
 	}
 }
@@ -280,18 +226,33 @@ func (c *crowd) connect(ctx context.Context, i int, j *joining) error {
 	return &joinError{checking, fmt.Errorf("no answer from %v", l.session.remote.candidates)}
 }
 
+// endSession frees a slot, and deletes its session at the server even if ctx has ended.
+func (c *crowd) endSession(ctx context.Context, p *page, slot int) error {
+	resource := c.listeners[slot].session.resource
+	c.ask(func() { c.retire(slot) })
+	return deleteSession(ctx, &p.media, resource)
+}
+
+func deleteSession(ctx context.Context, client *whip.Client, resource string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), goodbyeMax)
+	defer cancel()
+	return patiently(ctx, nil, func(ctx context.Context) error { return client.Delete(ctx, resource) })
+}
+
 // leave ends all sessions. It returns how many requests failed, and one of the errors.
 func (c *crowd) leave(ctx context.Context) (failed int, example error) {
-	next := make(chan int) // closed here
+	next := make(chan *page) // closed here
 	var mu sync.Mutex
 	var workers sync.WaitGroup
 	for range c.cfg.Concurrency {
 		workers.Go(func() {
-			for i := range next {
-				ctx, cancel := context.WithTimeout(ctx, goodbyeMax)
-				err := patiently(ctx, func() {}, func() error { return c.client(i).Delete(ctx, c.listeners[i].session.resource) })
-				cancel()
-				if err != nil {
+			for p := range next {
+				p.endVisit()
+				resource := c.listeners[p.slot.Load()].session.resource
+				if resource == "" {
+					continue
+				}
+				if err := deleteSession(ctx, &p.media, resource); err != nil {
 					mu.Lock()
 					failed++
 					example = err
@@ -300,14 +261,21 @@ func (c *crowd) leave(ctx context.Context) (failed int, example error) {
 			}
 		})
 	}
-	for i := range c.listeners {
-		if c.listeners[i].session.resource != "" {
-			next <- i
-		}
+	for i := range c.pages.all {
+		next <- &c.pages.all[i]
 	}
 	close(next)
 	workers.Wait()
 	return failed, example
+}
+
+// originOf returns the scheme and host of a URL.
+func originOf(endpoint string) string {
+	u, err := url.Parse(endpoint)
+	if err != nil {
+		return ""
+	}
+	return u.Scheme + "://" + u.Host
 }
 
 // hostOf returns an endpoint's address if its URL has a number.

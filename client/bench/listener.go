@@ -23,6 +23,7 @@ type session struct {
 	ssrc       uint32 // of its reports
 	remote     answer
 	resource   string // URL
+	node       string // the origin of the endpoint that answered
 }
 
 // joining is a listener's state while it joins. The reader sends without blocking; no channel is ever closed.
@@ -50,6 +51,7 @@ type listener struct {
 	joining atomic.Pointer[joining]
 	keys    atomic.Pointer[keys]
 	heard   atomic.Bool // audio has arrived
+	joined  atomic.Bool // it is the current session of a member of the crowd
 
 	speechAt time.Duration // when the first packet that names a speaker arrived; 0: none has
 	fate     fate

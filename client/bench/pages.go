@@ -1,236 +1,200 @@
 package bench
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
+	"rotunda"
+	"rotunda/client/api"
 	"rotunda/client/whip"
 )
 
 const (
 	// pagesPerAddress is how many pages share one source address, because a node applies limits per address.
 	pagesPerAddress = 4000
-	// feedBuffer is the size of a feed's read buffer.
-	feedBuffer = 2 << 10
+	// connectionBuffer is the size of a connection's read and write buffers.
+	connectionBuffer = 2 << 10
 )
 
-// endedEvent appears in the feed when the room ends.
-var endedEvent = []byte("event: ended\n")
-
-// pages simulates the listeners' web pages. Like the real page, each signs in as a guest and follows the room's brief
-// event feed.
+// pages is the HTTP side of the crowd. Like the web page, a listener signs in as a guest and follows the room's brief event feed.
 type pages struct {
-	room string // the room's API URL
-	// Over TLS, each page has its own connections, so that it costs the server the handshakes and the memory that a browser does.
-	secure bool
-	http   []*http.Client // by listener
-	open   []page         // indexed by listener; owned by the goroutine that joins that listener
+	feeds bool
+	// Over TLS, each page with a feed has its own connections, so that it costs the server the handshakes and the memory that a browser does.
+	separate bool
+	all      []page // by member of the crowd
 
 	received     atomic.Int64 // bytes received by all feeds so far
 	disconnected atomic.Int64 // feeds that the server ended
-	feeds        sync.WaitGroup
+	reading      sync.WaitGroup
+	reports      reportCounts
 }
 
+// page is one member of the crowd.
 type page struct {
-	token string
-	leave context.CancelFunc // nil: the page is closed
+	transport *http.Transport
+	slot      atomic.Int64               // of its current session in crowd.listeners
+	listening atomic.Pointer[api.Client] // the user, while a visit lasts
+	replacing sync.Mutex                 // held while the churn replaces the listener
+
+	// These belong to the goroutine that joins, and to the goroutine of the visit while that lasts.
+	user  *api.Client // nil at a WHEP endpoint that is not Rotunda's
+	room  rotunda.RoomID
+	media whip.Client
+	feed  feed
+
+	stop func() // ends the visit and waits for its goroutine; nil: there is none
 }
 
-// newPages returns nil unless cfg.Room is set.
+// feed is a page's event feed. The zero value is none.
+type feed struct {
+	node  string
+	moves chan []api.Edge // holds the nodes of a move event; never closed
+	close context.CancelFunc
+}
+
 func newPages(cfg Config) *pages {
-	if cfg.Room == "" {
-		return nil
-	}
-	p := &pages{room: cfg.Room, secure: strings.HasPrefix(cfg.Room, "https:"), open: make([]page, cfg.Listeners)}
-	var client *http.Client
-	for i := range cfg.Listeners {
-		if p.secure || i%pagesPerAddress == 0 {
-			client = clientFrom(i / pagesPerAddress)
+	p := &pages{feeds: cfg.Feeds, separate: cfg.Feeds && strings.HasPrefix(cfg.URL, "https:"), all: make([]page, cfg.speakers()+cfg.Listeners)}
+	var transport *http.Transport
+	for i := range p.all {
+		if p.separate || i%pagesPerAddress == 0 {
+			transport = transportFrom(i / pagesPerAddress)
 		}
-		p.http = append(p.http, client)
+		p.all[i].transport = transport
+		p.all[i].slot.Store(int64(i))
 	}
 	return p
 }
 
-// clientFrom returns an HTTP client. Connections to a loopback server come from 127.0.1.(n+1), so that the server
+// transportFrom returns an HTTP transport. Connections to a loopback server come from 127.0.1.(n+1), so that the server
 // sees different client addresses.
-func clientFrom(n int) *http.Client {
+func transportFrom(n int) *http.Transport {
 	far, near := &net.Dialer{}, &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(n+1))}, Control: choosePortLate}
-	return &http.Client{Transport: &http.Transport{
+	return &http.Transport{
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			if at, err := netip.ParseAddrPort(address); err == nil && at.Addr().Is4() && at.Addr().IsLoopback() {
 				return near.DialContext(ctx, network, address)
 			}
 			return far.DialContext(ctx, network, address)
 		},
-		MaxIdleConnsPerHost: ConcurrencyMax, ReadBufferSize: feedBuffer, WriteBufferSize: feedBuffer,
+		Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: ConcurrencyMax, ReadBufferSize: connectionBuffer, WriteBufferSize: connectionBuffer,
 		ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{ClientSessionCache: tls.NewLRUClientSessionCache(1)},
-	}}
+	}
 }
 
-func (p *pages) client(i int) *http.Client { return p.http[i] }
-
-// enter opens the page of listener i: it signs in as a guest and starts to follow the room's event feed.
-func (p *pages) enter(ctx context.Context, i int, deferred func()) error {
-	base, _, _ := strings.Cut(p.room, "/v1/")
-	var guest struct {
-		Token string `json:"token"`
+// enter opens the page of member i: it signs in, and follows the room's events at the node of the link.
+func (c *crowd) enter(ctx context.Context, i int, t *ticket) error {
+	p, at, path := &c.pages.all[i], c.cfg.Room, "/whep"
+	p.user = nil
+	switch {
+	case c.rooms != nil:
+		at.Base = c.rooms.base
+		if at.Room, p.user = c.rooms.member(i); p.user != nil {
+			path = "/whip"
+		}
+	case at.Room == "":
+		p.media = *c.http
+		return nil
+	case c.cfg.Feeds:
+		at.Token = ""
 	}
-	if err := patiently(ctx, deferred, func() error {
-		return p.call(ctx, i, http.MethodPost, base+"/v1/guests", map[string]string{"name": fmt.Sprintf("Listener %d", i+1)}, &guest)
+	if at.Transport = p.transport; p.user == nil {
+		if err := patiently(ctx, t, func(ctx context.Context) (err error) {
+			p.user, err = api.SignIn(ctx, at, fmt.Sprintf("Listener %d", i+1-c.cfg.speakers()))
+			return err
+		}); err != nil {
+			return err
+		}
+	}
+	p.room = at.Room
+	p.media = c.mediaClient(p, at.Base, path, url.Values{})
+	return c.pages.follow(ctx, p, originOf(at.Base), t)
+}
+
+// mediaClient returns a client for a page's sessions at a node. It shows edges only a room token.
+func (c *crowd) mediaClient(p *page, node, path string, query url.Values) whip.Client {
+	if c.cfg.Room.Pin {
+		query.Set("pin", "")
+	}
+	if c.cfg.Wait {
+		query.Set("wait", "")
+	}
+	if len(query) > 0 {
+		path += "?" + query.Encode()
+	}
+	return *whip.New(p.user.At(node).URL(api.RoomPath(p.room, path)), p.user.Token(), &http.Client{Transport: p.user.Guard(p.transport)}, 0)
+}
+
+// follow opens a page's feed at a node unless it is there already, and then closes the previous one.
+func (ps *pages) follow(ctx context.Context, p *page, node string, t *ticket) error {
+	if !ps.feeds || p.feed.node == node {
+		return nil
+	}
+	life, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var opened *api.Feed
+	if err := patiently(ctx, t, func(ctx context.Context) (err error) {
+		defer context.AfterFunc(ctx, cancel)()
+		opened, err = p.user.At(node).OpenFeed(life, p.room, true)
+		return err
 	}); err != nil {
-		return err
+		cancel()
+		return &joinError{following, err}
 	}
-	p.open[i].token = guest.Token
-	life, leave := context.WithCancel(context.WithoutCancel(ctx))
-	if err := patiently(ctx, deferred, func() error { return p.follow(life, i) }); err != nil {
-		leave()
-		return err
-	}
-	p.open[i].leave = leave
-	return nil
-}
-
-// exit closes the page of listener i.
-func (p *pages) exit(i int) {
-	if leave := p.open[i].leave; leave != nil {
-		leave()
-		p.open[i].leave = nil
-	}
-	if p.secure {
-		p.http[i].CloseIdleConnections()
-	}
-}
-
-// close closes all pages.
-func (p *pages) close() {
-	for i := range p.open {
-		p.exit(i)
-	}
-	p.feeds.Wait()
-	for _, c := range p.http {
-		c.CloseIdleConnections()
-	}
-}
-
-// follow opens a feed and reads it until ctx ends.
-func (p *pages) follow(ctx context.Context, i int) error {
-	res, err := p.send(ctx, i, http.MethodGet, p.room+"/events?brief=true", nil)
-	if err != nil {
-		return err
-	}
-	p.feeds.Go(func() {
-		defer res.Body.Close()
-		buffer := make([]byte, feedBuffer)
-		for {
-			n, err := res.Body.Read(buffer)
-			p.received.Add(int64(n))
-			if bytes.Contains(buffer[:n], endedEvent) {
-				return // the room has ended, so the page closes
-			}
-			if err != nil {
-				if ctx.Err() == nil {
-					p.disconnected.Add(1)
-				}
-				return
-			}
+	p.closeFeed()
+	moves := make(chan []api.Edge, 1)
+	p.feed = feed{node, moves, cancel}
+	opened.Body = countedBody{opened.Body, &ps.received}
+	on := api.Events{Moved: func(to []api.Edge) {
+		select {
+		case moves <- to:
+		default: // a move is pending
+		}
+	}}
+	ps.reading.Go(func() {
+		if more, _ := opened.Read(life, on, func(event string) (bool, error) { return event != "ended", nil }); more && life.Err() == nil {
+			ps.disconnected.Add(1)
+		}
+		if ps.separate {
+			p.transport.CloseIdleConnections()
 		}
 	})
 	return nil
 }
 
-// feedBytes returns how many bytes all feeds have received.
-func (c *crowd) feedBytes() int64 {
-	if c.pages == nil {
-		return 0
-	}
-	return c.pages.received.Load()
+// countedBody adds the bytes that are read from a response to a total.
+type countedBody struct {
+	io.ReadCloser
+	total *atomic.Int64
 }
 
-// raise sends a request to speak from n pages at once. It returns the response times, the number of failures and one of
-// the errors.
-func (p *pages) raise(ctx context.Context, n int) (took histogram, refused int, example error) {
-	var mu sync.Mutex
-	var hands sync.WaitGroup
-	for i := range p.open {
-		if n == 0 {
-			break
-		}
-		if p.open[i].leave == nil {
-			continue
-		}
-		n--
-		hands.Go(func() {
-			began := time.Now()
-			err := p.call(ctx, i, http.MethodPost, p.room+"/requests?brief=true", nil, nil)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				refused++
-				example = err
-				return
-			}
-			took.add(time.Since(began))
-		})
-	}
-	hands.Wait()
-	return took, refused, example
+func (b countedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	b.total.Add(int64(n))
+	return n, err
 }
 
-// call sends a request and reads its small response.
-func (p *pages) call(ctx context.Context, i int, method, target string, body, answer any) error {
-	res, err := p.send(ctx, i, method, target, body)
-	if err != nil {
-		return err
+func (p *page) closeFeed() {
+	if p.feed.close != nil {
+		p.feed.close()
 	}
-	defer res.Body.Close()
-	if answer != nil {
-		return json.NewDecoder(res.Body).Decode(answer)
-	}
-	_, err = io.Copy(io.Discard, res.Body)
-	return err
+	p.feed = feed{}
 }
 
-// send sends a request and returns a successful response, whose body the caller must close.
-func (p *pages) send(ctx context.Context, i int, method, target string, body any) (*http.Response, error) {
-	var content io.Reader
-	if body != nil {
-		b, err := json.Marshal(body)
-		if err != nil {
-			return nil, err
-		}
-		content = bytes.NewReader(b)
+// close closes all feeds and connections. Call it after all visits have ended.
+func (ps *pages) close() {
+	for i := range ps.all {
+		ps.all[i].closeFeed()
 	}
-	q, err := http.NewRequestWithContext(ctx, method, target, content)
-	if err != nil {
-		return nil, err
+	ps.reading.Wait()
+	for i := range ps.all {
+		ps.all[i].transport.CloseIdleConnections()
 	}
-	if body != nil {
-		q.Header.Set("Content-Type", "application/json")
-	}
-	if token := p.open[i].token; token != "" {
-		q.Header.Set("Authorization", "Bearer "+token)
-	}
-	res, err := p.client(i).Do(q)
-	if err != nil {
-		return nil, err
-	}
-	if res.StatusCode/100 == 2 {
-		return res, nil
-	}
-	defer res.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(res.Body, feedBuffer))
-	return nil, errors.Join(whip.Refusal(res, text), err)
 }

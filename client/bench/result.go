@@ -13,9 +13,14 @@ type Result struct {
 	Gone      int               `json:"gone"`             // joined, and gone before the end
 	Silent    int               `json:"silent"`           // received nothing in the last two seconds, while others did
 
+	Nodes        map[string]int `json:"nodes"`             // listeners at the end, by the origin of their node
+	Waited       int            `json:"waited"`            // got a position in line
+	StillWaiting int            `json:"still_waiting"`     // were in line when the time for joins ended, and count as failed
+	Waits        *Percentiles   `json:"wait_ms,omitempty"` // time in line of those who then joined
+
 	Start          *Percentiles `json:"start_ms,omitempty"`     // with Config.Wait: from the room's start to the first speech
 	StartMissed    int          `json:"start_missed,omitempty"` // listeners who received no speech within startMax
-	Joins          *Percentiles `json:"join_ms"`                // from the request to the first audio packet
+	Joins          *Percentiles `json:"join_ms"`                // from the request to the first audio packet, without the time in line
 	JoinSeconds    float64      `json:"join_seconds"`           // until all had joined
 	JoinsPerSecond float64      `json:"joins_per_second"`       // over that time
 	LostJoining    int64        `json:"lost_joining"`           // by earlier listeners, while others joined
@@ -45,6 +50,14 @@ type Result struct {
 	HandsRefused int          `json:"hands_refused"`
 	HandsError   string       `json:"hands_error,omitempty"` // an example
 
+	Moved          int    `json:"moved"`                 // sessions that left a draining node
+	MovedNot       int    `json:"moved_not"`             // attempts that failed
+	MovesError     string `json:"moves_error,omitempty"` // an example
+	Reports        int    `json:"reports"`               // playback reports that were accepted
+	ReportsRefused int    `json:"reports_refused"`
+	ReportsError   string `json:"reports_error,omitempty"` // an example
+
+	// The results for each packet, listener and join are omitted if other nodes served listeners too.
 	ServerPerPacket   *float64 `json:"server_us_per_packet"`
 	ServerPerListener *float64 `json:"server_kib_per_listener"`
 	ServerGoroutines  *float64 `json:"server_goroutines_per_listener"`

@@ -17,12 +17,12 @@ import (
 // members are speakers, and the rest are listeners. Member i is in room i modulo the number of rooms.
 type rooms struct {
 	*talk
-	base     string
-	creator  string         // token that creates the rooms if guests may not
-	callers  bool           // see Config.Callers
-	feeds    sync.WaitGroup // of the hosts who do not speak
-	all      []smallRoom
-	audience *api.Client // the guest identity that all listeners share
+	base    string
+	creator string         // token that creates the rooms if guests may not
+	callers bool           // see Config.Callers
+	stage   int            // users on each stage
+	feeds   sync.WaitGroup // of the hosts who do not speak
+	all     []smallRoom
 }
 
 type smallRoom struct {
@@ -37,17 +37,22 @@ func newRooms(cfg Config) *rooms {
 	if cfg.Rooms == 0 {
 		return nil
 	}
-	return &rooms{base: cfg.URL, creator: cfg.Token, callers: cfg.Callers, all: make([]smallRoom, cfg.Rooms), talk: newTalk(cfg)}
+	return &rooms{base: cfg.URL, creator: cfg.Token, callers: cfg.Callers, stage: cfg.stageSize(), all: make([]smallRoom, cfg.Rooms), talk: newTalk(cfg)}
 }
 
 // speakers returns how many members of the crowd speak.
 func (c Config) speakers() int { return c.Rooms * c.Speakers }
 
-// open creates the rooms and puts their speakers on stage, working on atOnce rooms concurrently.
-func (r *rooms) open(ctx context.Context, atOnce int) (err error) {
-	if r.audience, err = api.SignIn(ctx, api.Target{Base: r.base}, "Listener"); err != nil {
-		return err
+// stageSize returns how many users are on the stage of each room.
+func (c Config) stageSize() int {
+	if c.Callers {
+		return c.Speakers + 1
 	}
+	return c.Speakers
+}
+
+// open creates the rooms and puts their speakers on stage, working on atOnce rooms concurrently.
+func (r *rooms) open(ctx context.Context, atOnce int) error {
 	next := make(chan *smallRoom) // closed here
 	var mu sync.Mutex
 	var failed error
@@ -114,7 +119,7 @@ func (r *rooms) openOne(ctx context.Context, room *smallRoom) error {
 // create creates a room with the given host.
 func (r *rooms) create(ctx context.Context, host *api.Client) (rotunda.RoomID, error) {
 	var made struct{ ID rotunda.RoomID }
-	body := map[string]any{"title": "Load"}
+	body := map[string]any{"title": "Load", "policy": map[string]int{"speakersMax": r.stage}}
 	err := host.Call(ctx, http.MethodPost, "/v1/rooms", body, &made)
 	if api.HasStatus(err, http.StatusForbidden) && r.creator != "" {
 		body["host"] = map[string]string{"id": string(host.User), "name": "Host"}
@@ -126,13 +131,13 @@ func (r *rooms) create(ctx context.Context, host *api.Client) (rotunda.RoomID, e
 	return made.ID, err
 }
 
-// endpoint returns the URL and token with which member i of the crowd opens a session.
-func (r *rooms) endpoint(i int) (url, token string) {
+// member returns the room of member i of the crowd, and its user if it speaks.
+func (r *rooms) member(i int) (id rotunda.RoomID, speaker *api.Client) {
 	room := &r.all[i%len(r.all)]
-	if !r.speaks(i) {
-		return r.base + api.RoomPath(room.id, "/whep"), r.audience.Token()
+	if r.speaks(i) {
+		speaker = room.speakers[i/len(r.all)]
 	}
-	return r.base + api.RoomPath(room.id, "/whip"), room.speakers[i/len(r.all)].Token()
+	return room.id, speaker
 }
 
 // speaks reports whether member i of the crowd speaks.
@@ -140,9 +145,8 @@ func (r *rooms) speaks(i int) bool { return r != nil && i < len(r.all)*r.perRoom
 
 // begin unmutes a connected speaker and starts sending its audio.
 func (r *rooms) begin(ctx context.Context, i int, l *listener) error {
-	room := &r.all[i%len(r.all)]
-	who := room.speakers[i/len(r.all)]
-	if err := who.Call(ctx, http.MethodDelete, api.RoomPath(room.id, "/participants/"+string(who.User)+"/mute"), nil, nil); err != nil {
+	id, who := r.member(i)
+	if err := who.Call(ctx, http.MethodDelete, api.RoomPath(id, "/participants/"+string(who.User)+"/mute"), nil, nil); err != nil {
 		return fmt.Errorf("unmute: %w", err)
 	}
 	r.start(i, l)

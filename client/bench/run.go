@@ -36,18 +36,11 @@ func (r *run) all(ctx context.Context) (Result, error) {
 			return r.result, err
 		}
 	}
-	j := newJoins(r.crowd)
+	j := newJoins(r.cfg)
 	r.join(ctx, j)
 	if j.joined == 0 {
-		err := ErrNoListeners
-		for _, at := range []stage{following, answering, checking, shaking, hearing, missed, stopping} {
-			if text := j.examples[at]; text != "" {
-				err = fmt.Errorf("%w: %s", ErrNoListeners, text)
-				break
-			}
-		}
 		r.leave(ctx)
-		return r.result, err
+		return r.result, fmt.Errorf("%w: %s", ErrNoListeners, j.example())
 	}
 	if r.cfg.Wait {
 		if err := r.awaitStart(ctx); err != nil {
@@ -82,8 +75,8 @@ func (r *run) open(ctx context.Context) (stop func(), err error) {
 	if err := rooms.open(ctx, r.cfg.Concurrency); err != nil {
 		return stop, err
 	}
-	speakers := newJoins(r.crowd)
-	speakers.run(ctx, 0, r.cfg.speakers())
+	speakers := newJoins(r.cfg)
+	speakers.run(ctx, r.crowd, 0, r.cfg.speakers())
 	if failed := failures(speakers.failed); failed > 0 {
 		return stop, fmt.Errorf("%d of %d speakers could not join: %v", failed, r.cfg.speakers(), speakers.examples)
 	}
@@ -99,7 +92,7 @@ func (r *run) enter(p Phase, d time.Duration) {
 func (r *run) join(ctx context.Context, j *joins) {
 	r.enter(Joining, r.cfg.JoinWithin)
 	done := make(chan struct{}) // closed when all have joined or failed
-	go func() { defer close(done); j.run(ctx, r.cfg.speakers(), r.cfg.Listeners) }()
+	go func() { defer close(done); j.run(ctx, r.crowd, r.cfg.speakers(), r.cfg.Listeners) }()
 	tick := time.NewTicker(progressEvery)
 	defer tick.Stop()
 	for over := false; !over; {
@@ -109,7 +102,7 @@ func (r *run) join(ctx context.Context, j *joins) {
 		case <-tick.C:
 		}
 		j.mu.Lock()
-		p := Progress{Phase: Joining, Duration: r.cfg.JoinWithin, Wanted: r.cfg.Listeners, Joined: j.joined, Failed: failures(j.failed)}
+		p := Progress{Phase: Joining, Duration: r.cfg.JoinWithin, Wanted: r.cfg.Listeners, Joined: j.joined, Failed: failures(j.failed), InLine: j.inLine}
 		j.mu.Unlock()
 		p.Packets = r.crowd.packets.Load()
 		r.show(p)
@@ -118,6 +111,7 @@ func (r *run) join(ctx context.Context, j *joins) {
 	used := r.watch.usage().CPU - r.idle.CPU
 	res := &r.result
 	res.Listeners, res.Deferred, res.Joins, res.JoinSeconds = j.joined, j.deferred, j.took.percentiles(), round(took.Seconds())
+	res.Waited, res.StillWaiting, res.Waits = j.waited, j.gaveUp, j.waits.percentiles()
 	res.Failed, res.Errors = map[string]int{}, map[string]string{}
 	for at, n := range j.failed {
 		res.Failed[string(at)], res.Errors[string(at)] = n, j.examples[at]
@@ -146,7 +140,7 @@ func (r *run) show(p Progress) {
 // listen has everybody listen, and takes the figures.
 func (r *run) listen(ctx context.Context) {
 	r.crowd.ask(func() {
-		all, _, _ := r.crowd.sum()
+		all, _ := r.crowd.sum()
 		r.result.LostJoining = all.expected - all.received
 		r.crowd.begin()
 	})
@@ -156,15 +150,15 @@ func (r *run) listen(ctx context.Context) {
 	}
 	r.result.Began = r.began
 	before, own := r.watch.usage(), cputime.CPU()
-	fed, said := r.crowd.feedBytes(), r.crowd.rooms.packetsSent()
+	fed, said := r.crowd.pages.received.Load(), r.crowd.rooms.packetsSent()
 	life := r.startActivity(ctx)
 	silent := r.hold(ctx)
-	fed = r.crowd.feedBytes() - fed
+	fed = r.crowd.pages.received.Load() - fed
 	used, took := r.watch.usage().CPU-before.CPU, time.Since(r.began)
 	ownUsed := cputime.CPU() - own
 	life.end(&r.result)
 	r.result.Said = r.crowd.rooms.packetsSent() - said
-	if r.crowd.pages != nil {
+	if r.cfg.Feeds {
 		r.result.FeedBytes = figure(float64(fed) / took.Seconds() / float64(r.result.Listeners))
 		r.result.FeedsCut = int(r.crowd.pages.disconnected.Load())
 	}
@@ -224,7 +218,7 @@ func (r *run) hold(ctx context.Context) (silent func(*listener) bool) {
 		case <-tick.C:
 			var p Progress
 			r.crowd.ask(func() {
-				all, _, gone := r.crowd.sum()
+				all, gone := r.crowd.sum()
 				p = Progress{
 					Phase: Listening, Wanted: r.cfg.Listeners, Joined: r.result.Listeners, Gone: gone,
 					Packets: uint64(all.received), Missing: uint64(all.expected - all.received),
@@ -246,7 +240,7 @@ func (r *run) hold(ctx context.Context) (silent func(*listener) bool) {
 // take takes the counts of listening. The reader runs it.
 func (r *run) take(took time.Duration, silent func(*listener) bool) {
 	c, res := r.crowd, &r.result
-	all, _, gone := c.sum()
+	all, gone := c.sum()
 	s := c.stats
 	res.Seconds, res.Packets, res.Gone = round(took.Seconds()), s.Packets, gone
 	res.Lost, res.Duplicates, res.Reordered = all.expected-all.received, all.duplicate, all.reordered
@@ -257,9 +251,12 @@ func (r *run) take(took time.Duration, silent func(*listener) bool) {
 	if s.Checked > 0 {
 		res.PacketMs = round(float64(s.Ticks) / 48 / float64(s.Checked))
 	}
+	res.Nodes = map[string]int{}
 	for i := range c.listeners {
-		if l := &c.listeners[i]; l.fate == there && silent(l) {
-			res.Silent++
+		if l := &c.listeners[i]; l.joined.Load() && l.fate == there && !c.rooms.speaks(i) {
+			if res.Nodes[l.session.node]++; silent(l) {
+				res.Silent++
+			}
 		}
 	}
 	if res.Silent == res.Listeners { // nobody spoke
@@ -278,11 +275,19 @@ func (r *run) take(took time.Duration, silent func(*listener) bool) {
 	res.Spread = c.fanout.spread.percentiles()
 }
 
-// leave ends all sessions, even if the load was stopped.
+// leave ends all sessions, even if the load was stopped, and completes the result.
 func (r *run) leave(ctx context.Context) {
 	r.enter(Leaving, 0)
 	if failed, err := r.crowd.leave(context.WithoutCancel(ctx)); failed > 0 {
 		r.cfg.Logger.Warn("cannot close some sessions", "sessions", failed, "error", err)
+	}
+	res, moves, reports := &r.result, r.crowd.moves, &r.crowd.pages.reports
+	if res.Moved, res.MovedNot = moves.joined, moves.refused(); res.MovedNot > 0 {
+		res.MovesError = moves.example()
+	}
+	res.Reports, res.ReportsRefused, res.ReportsError = reports.accepted, reports.refused, reports.example
+	if len(res.Nodes) > 1 || len(res.Nodes) == 1 && res.Nodes[originOf(r.cfg.URL)] == 0 { // only one server's process was watched
+		res.ServerPerPacket, res.ServerPerListener, res.ServerGoroutines, res.ServerPerJoin, res.Ratio = nil, nil, nil, nil, nil
 	}
 }
 
@@ -302,7 +307,7 @@ func (r *run) beside(ctx context.Context) error {
 		return errors.New("no packets were received")
 	}
 	sent := func() (n int64) {
-		r.crowd.ask(func() { all, _, _ := r.crowd.sum(); n = all.expected })
+		r.crowd.ask(func() { all, _ := r.crowd.sum(); n = all.expected })
 		return n
 	}
 	began, packets, used := time.Now(), sent(), r.watch.usage().CPU

@@ -158,8 +158,8 @@ func descriptors(cfg Config) error {
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
 		return nil
 	}
-	need, what := uint64(cfg.speakers()+cfg.Listeners+2*cfg.Concurrency+descriptorsMore), "listeners"
-	if cfg.Room != "" {
+	need, what := uint64(cfg.speakers()+cfg.Listeners+3*cfg.Concurrency+descriptorsMore), "listeners"
+	if cfg.Feeds {
 		need, what = need+uint64(cfg.Listeners), "listeners with their event feeds"
 	}
 	if cfg.Raw {

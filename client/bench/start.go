@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"rotunda/client/api"
 	"rotunda/internal/wait"
 )
 
@@ -17,15 +18,17 @@ const startMax = 10 * time.Second
 // compares this machine's clock with the node's.
 func (r *run) awaitStart(ctx context.Context) error {
 	c := r.crowd
-	if c.pages == nil {
+	if !r.cfg.Feeds {
 		return errors.New("waiting requires a room's link and event feeds")
 	}
 	r.enter(Waiting, 0)
 	r.cfg.Logger.Info("waiting for the room to start", "listeners", r.result.Listeners)
+	defer c.awaiting.Store(false)
+	observer := api.Connect(r.cfg.Room)
 	var room struct{ StartedAt, EndedAt time.Time }
 	for wait.Sleep(ctx, progressEvery) {
 		if room.StartedAt.IsZero() {
-			if err := c.pages.call(ctx, 0, http.MethodGet, r.cfg.Room, nil, &room); err != nil {
+			if err := observer.Call(ctx, http.MethodGet, api.RoomPath(r.cfg.Room.Room, ""), nil, &room); err != nil {
 				return fmt.Errorf("read the room: %w", err)
 			}
 			if room.StartedAt.IsZero() && !room.EndedAt.IsZero() {
@@ -37,7 +40,7 @@ func (r *run) awaitStart(ctx context.Context) error {
 		heard, started := 0, room.StartedAt.Sub(c.base)
 		c.ask(func() {
 			for i := range c.listeners {
-				if at := c.listeners[i].speechAt; at > 0 {
+				if at := c.listeners[i].speechAt; at > 0 && c.listeners[i].joined.Load() {
 					heard++
 					delays.add(max(0, at-started))
 				}

@@ -14,6 +14,14 @@ type tally struct {
 // counts are what became of packets.
 type counts struct{ expected, received, duplicate, reordered int64 }
 
+func (c counts) plus(o counts) counts {
+	return counts{c.expected + o.expected, c.received + o.received, c.duplicate + o.duplicate, c.reordered + o.reordered}
+}
+
+func (c counts) minus(o counts) counts {
+	return counts{c.expected - o.expected, c.received - o.received, c.duplicate - o.duplicate, c.reordered - o.reordered}
+}
+
 const (
 	seqBase = 1 << 16 // keeps packets that overtake the first one above zero
 	jumpMax = 3000    // a larger jump is a new numbering and no loss (RFC 3550 §A.1)

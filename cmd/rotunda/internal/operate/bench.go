@@ -46,8 +46,11 @@ const benchHelp = `Connect many listeners to a live room or any WHEP endpoint, a
 Each listener acts like a browser: it completes ICE and DTLS, receives SRTP, and sends consent checks and
 receiver reports. Every packet is counted and timed. One in --sample is decrypted and must be valid Opus.
 
-In a Rotunda room each listener is also a guest with an event feed. --churn replaces listeners during the
-run, and --hands of them ask to speak at the halfway point. Use --feeds=false to test audio only.
+In a Rotunda room each listener is also a guest with an event feed. Like the web page, it follows referrals
+to other nodes and edges, waits in line at a full mesh, leaves a draining node and sends playback reports.
+It does not load the page, search for a nearer node or fail over after a crash. Add ?pin to the link to
+stay at one node. --churn replaces listeners during the run, and --hands of them ask to speak at the
+halfway point. Use --feeds=false to test audio only, without drains and reports.
 
 With --rooms, bench creates that many rooms on a node, each with --speakers speakers and --listeners
 listeners. By default all speakers talk at once. --talk chooses a realistic load, with three speakers
@@ -61,13 +64,16 @@ The speech is synthetic unless --speech names WAV files. Use a --duration of 24s
 
 Result fields:
   lost          packets missing between each listener's first and last packet
-  join_ms       time from the request to the first audio packet
+  join_ms       time from the request to the first audio packet, without the time in line
+  wait_ms       time in line; waited counts the listeners who got a position, and still_waiting
+                those who had no place after --join-within
+  nodes         listeners at each node at the end; moved counts those who left a draining node
   start_ms      with --wait: time from the room's start to the first packet with speech;
                 start_missed counts the listeners who received none within 10 s
   age_ms        age of the audio on arrival, by the sender's clock and this machine's
   spread_ms     delay after the first listener received the same packet, by kernel timestamps
   server_…      total usage of the server process, if it runs on this machine (see --pid);
-                goroutine counts require --admin
+                goroutine counts require --admin; most are omitted if other nodes served listeners
   ratio_to_raw  server_us_per_packet relative to a bare loop that encrypts and sends (sendmmsg)
                 the same traffic on the server's CPUs
   growth        the server's memory and goroutines in the last quarter of the run, against the second
@@ -103,12 +109,12 @@ func newBench(t *cli.Terminal) *cobra.Command {
 	o.talk.addFlags(c)
 	c.Flags().DurationVar(&o.Duration, "duration", 10*time.Second, "how long to measure after the listeners have joined")
 	c.Flags().Float64Var(&o.Ramp, "ramp", 0, "joins per second (default: as fast as the server answers)")
-	c.Flags().IntVar(&o.Concurrency, "concurrency", 32, "maximum number of concurrent joins")
+	c.Flags().IntVar(&o.Concurrency, "concurrency", 32, "maximum number of concurrent joins, not counting listeners who wait in line")
 	c.Flags().DurationVar(&o.JoinWithin, "join-within", 0, "start measuring after this time even if joins are pending (default: 1m plus the ramp time)")
 	c.Flags().IntVar(&o.Sample, "sample", 50, "decrypt one in this many packets per listener")
 	c.Flags().DurationVar(&o.PacketMax, "packet-max", 0, "maximum audio per packet, such as 20ms (default: chosen by the server)")
 	c.Flags().BoolVar(&o.Raw, "raw", true, "also measure a bare send loop as a baseline")
-	c.Flags().StringVar(&o.Token, "token", "", "bearer token for the media sessions (default: join as guests); with --rooms, for creating rooms")
+	c.Flags().StringVar(&o.Token, "token", "", "bearer token that the listeners share if they have no feeds (default: each is a guest); with --rooms, for creating rooms")
 	c.Flags().BoolVar(&o.Wait, "wait", false, "connect before a scheduled room starts, and begin measuring when it starts")
 	c.Flags().BoolVar(&o.feeds, "feeds", true, "open an event feed for each listener of a room")
 	c.Flags().Float64Var(&o.Churn, "churn", -1, "listeners replaced per second; -1 means one in a thousand")
@@ -211,13 +217,7 @@ func whepOf(ctx context.Context, link string, o *benchOptions) (*url.URL, error)
 	if _, err := c.Room(ctx, at.Room); err != nil {
 		return nil, err
 	}
-	o.Token = c.Token()
-	if o.feeds {
-		o.Room = at.Base + api.RoomPath(at.Room, "")
-	}
-	if o.Wait {
-		return url.Parse(at.Base + api.RoomPath(at.Room, "/whep?wait"))
-	}
+	o.Token, o.Room, o.Feeds = c.Token(), at, o.feeds
 	return url.Parse(at.Base + api.RoomPath(at.Room, "/whep"))
 }
 
@@ -244,6 +244,9 @@ func progressLine(p bench.Progress) string {
 	switch p.Phase {
 	case bench.Joining:
 		line += fmt.Sprintf("  %d of %d joined", p.Joined, p.Wanted)
+		if p.InLine > 0 {
+			line += fmt.Sprintf(", %d in line", p.InLine)
+		}
 		if p.Failed > 0 {
 			line += fmt.Sprintf(", %d failed", p.Failed)
 		}
@@ -260,8 +263,17 @@ func tellBench(t *cli.Terminal, r bench.Result) {
 	for _, at := range slices.Sorted(maps.Keys(r.Failed)) {
 		say("failed: "+at, "%d, for example: %s", r.Failed[at], r.Errors[at])
 	}
+	for _, node := range slices.Sorted(maps.Keys(r.Nodes)) {
+		say("node", "%d at %s", r.Nodes[node], node)
+	}
+	if r.Waited > 0 {
+		say("waited in line", "%d, of whom %d got no place; %s", r.Waited, r.StillWaiting, spoken(r.Waits))
+	}
 	if r.Deferred > 0 {
-		say("deferred", "%d joins were asked to retry later", r.Deferred)
+		say("deferred", "%d responses asked to retry later", r.Deferred)
+	}
+	if r.Moved+r.MovedNot > 0 {
+		say("moved", "%d left a draining node; %d attempts failed %s", r.Moved, r.MovedNot, r.MovesError)
 	}
 	say("joins", "%.0f per second; %s; %d packets lost while joining", r.JoinsPerSecond, spoken(r.Joins), r.LostJoining)
 	if r.Start != nil || r.StartMissed > 0 {
@@ -279,6 +291,7 @@ func tellBench(t *cli.Terminal, r bench.Result) {
 		say("feeds", "%.0f bytes per second each; %d disconnected", *r.FeedBytes, r.FeedsCut)
 		say("churn", "%d joined; %d failed to join", r.Came, r.CameNot)
 		say("hands", "%s; %d refused %s", spoken(r.Hands), r.HandsRefused, r.HandsError)
+		say("playback reports", "%d accepted; %d refused %s", r.Reports, r.ReportsRefused, r.ReportsError)
 	}
 	if r.Delays != nil {
 		say("delay from speaker", "%s; %.1f %% forwarded without re-encoding", spoken(r.Delays), *r.PassedOn)
@@ -311,5 +324,9 @@ func spoken(p *bench.Percentiles) string {
 	if p == nil {
 		return "not measured"
 	}
-	return fmt.Sprintf("p50 %.4g, p95 %.4g, p99 %.4g, max %.4g ms", p.P50, p.P95, p.P99, p.Max)
+	scale, unit := 1.0, "ms"
+	if p.Max >= 9999 { // %.4g would print an exponent
+		scale, unit = 1000, "s"
+	}
+	return fmt.Sprintf("p50 %.4g, p95 %.4g, p99 %.4g, max %.4g %s", p.P50/scale, p.P95/scale, p.P99/scale, p.Max/scale, unit)
 }
