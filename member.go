@@ -76,7 +76,14 @@ type Load struct {
 	CPU       float32 `json:"cpu"`       // share of the node's CPU quota in use, 0 to 1
 	// Utilization is the highest used share of the CPU quota, the busiest media loop, the bandwidth, the memory and the places.
 	Utilization float32 `json:"utilization"`
+	// Free and FreePlayers are the places for WebRTC listeners and for HTTP players that the node's own lines do not need.
+	Free        uint32 `json:"free"`
+	FreePlayers uint32 `json:"free_players"`
+	Waiting     uint32 `json:"waiting"` // listeners in the node's lines
 }
+
+// PlacesMax is the highest number of free or awaited places that a Load can state.
+const PlacesMax = 1<<21 - 1
 
 // Coordinate is a node's place in network space (Vivaldi, as HashiCorp's serf keeps it); the distance of two is an
 // estimate of their round trip.

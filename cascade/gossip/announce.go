@@ -51,11 +51,11 @@ func urgencyOf(was, is rotunda.Member) urgency {
 	case was.State != is.State, a.NotReady != b.NotReady,
 		was.Info.Log != is.Info.Log, was.Info.StoresLog != is.Info.StoresLog, was.Info.EmptyLog != is.Info.EmptyLog:
 		return immediate
-	case fills(was.Load, is.Load), was.Load.Utilization >= fullLoad && is.Load.Utilization < recoveredLoad,
+	case fills(was.Load, is.Load), runsOut(was.Load, is.Load), was.Load.Utilization >= fullLoad && is.Load.Utilization < recoveredLoad,
 		a.Isolated != b.Isolated, a.NoLog && !b.NoLog, a.Silent > 0 && b.Silent == 0, was.Control != is.Control:
 		return urgent
 	case was.Info != is.Info, healthDiffers(a, b), utilizationDiffers(was.Load.Utilization, is.Load.Utilization),
-		countDiffers(was.Load.Listeners, is.Load.Listeners), countDiffers(was.Load.Speakers, is.Load.Speakers):
+		countDiffers(was.Load.Listeners, is.Load.Listeners), countDiffers(was.Load.Speakers, is.Load.Speakers), placesDiffer(was.Load, is.Load):
 		return significant
 	case was.Load.Listeners != is.Load.Listeners, was.Load.Speakers != is.Load.Speakers, a != b:
 		return minor
@@ -137,6 +137,17 @@ func (s *schedule) next(now time.Time, current rotunda.Member, draw float64) rec
 
 func fills(was, is rotunda.Load) bool {
 	return was.Utilization < fullLoad && is.Utilization >= fullLoad
+}
+
+// runsOut reports whether a node that has announced free places has a line instead. The places that it offers next are only
+// a significant change, so a node at its limit cannot announce itself faster than that.
+func runsOut(was, is rotunda.Load) bool {
+	return is.Waiting > 0 && (was.Free > 0 && is.Free == 0 || was.FreePlayers > 0 && is.FreePlayers == 0)
+}
+
+// placesDiffer reports whether the free or the awaited places differ by at least a tenth.
+func placesDiffer(a, b rotunda.Load) bool {
+	return countDiffers(a.Free, b.Free) || countDiffers(a.FreePlayers, b.FreePlayers) || countDiffers(a.Waiting, b.Waiting)
 }
 
 // healthDiffers reports whether a flag differs, or the number of silent listeners differs by at least a tenth.

@@ -34,7 +34,7 @@ const (
 	fieldRecognizer  = 15
 	fieldSilent      = 16 // a count
 	fieldState       = 17 // an index of states; an unknown one counts as draining
-	fieldNotReady    = 18 // this and the following are booleans
+	fieldNotReady    = 18 // this and the next seven are booleans
 	fieldIsolated    = 19
 	fieldNoLog       = 20
 	fieldEphemeral   = 21
@@ -42,6 +42,9 @@ const (
 	fieldStoresLog   = 23
 	fieldEmptyLog    = 24
 	fieldSettling    = 25
+	fieldFree        = 26 // this and the next two are counts, at most rotunda.PlacesMax
+	fieldFreePlayers = 27
+	fieldWaiting     = 28
 )
 
 const (
@@ -72,6 +75,12 @@ type record struct {
 func (r *record) booleans() [fieldSettling - fieldNotReady + 1]*bool {
 	m := &r.member
 	return [...]*bool{&m.Health.NotReady, &m.Health.Isolated, &m.Health.NoLog, &m.Ephemeral, &m.Control, &m.Info.StoresLog, &m.Info.EmptyLog, &m.Settling}
+}
+
+// places returns the fields from fieldFree to fieldWaiting.
+func (r *record) places() [fieldWaiting - fieldFree + 1]*uint32 {
+	l := &r.member.Load
+	return [...]*uint32{&l.Free, &l.FreePlayers, &l.Waiting}
 }
 
 // checkRecord reports whether a member's fields fit into a record.
@@ -123,6 +132,9 @@ func (r record) encode() []byte {
 	}
 	for i, set := range r.booleans() {
 		b = fields.AppendBool(b, fieldNotReady+i, *set)
+	}
+	for i, count := range r.places() {
+		b = fields.AppendUint(b, fieldFree+i, uint64(min(*count, rotunda.PlacesMax)))
 	}
 	return b
 }
@@ -196,6 +208,8 @@ func (r *record) set(f fields.Field) {
 		m.Info.Recognizer = uint8(min(f.Uint, math.MaxUint8))
 	case fieldSilent:
 		m.Health.Silent = count
+	case fieldFree, fieldFreePlayers, fieldWaiting:
+		*r.places()[f.Number-fieldFree] = min(count, rotunda.PlacesMax)
 	case fieldState:
 		if m.State = rotunda.Draining; f.Uint < uint64(len(states)) {
 			m.State = states[f.Uint]

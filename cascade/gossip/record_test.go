@@ -32,7 +32,10 @@ func longest() rotunda.Member {
 			HTTP: "https://" + long(httpMax-8), Cascade: long(cascadeMax-5) + ":7443",
 			Gossip: "[2001:db8:ffff:ffff:ffff:ffff:ffff:ffff]:65535",
 		},
-		Load:   rotunda.Load{Listeners: 1<<32 - 1, Speakers: 1<<32 - 1, CPU: 1, Utilization: 1},
+		Load: rotunda.Load{
+			Listeners: 1<<32 - 1, Speakers: 1<<32 - 1, CPU: 1, Utilization: 1,
+			Free: rotunda.PlacesMax, FreePlayers: rotunda.PlacesMax, Waiting: rotunda.PlacesMax,
+		},
 		Health: rotunda.Health{NotReady: true, Isolated: true, NoLog: true, Silent: math.MaxUint32}, Ephemeral: true, Control: true, Capability: 1000,
 		Info: rotunda.NodeInfo{
 			Known: true, StoresLog: true, EmptyLog: true, Recognizer: 3, Rooms: math.MaxUint32, Log: math.MaxUint64, Metrics: "[2001:db8::1]:9090",
