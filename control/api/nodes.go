@@ -55,6 +55,13 @@ func (a *Router) OtherNodes(room rotunda.RoomID, t Targets) []string {
 	return ranking.URLs(a.elsewhere(rand.Int(), room, t))
 }
 
+// Eligible returns a function that reports whether a client of a room may be sent to a member.
+func (a *Router) Eligible(room rotunda.RoomID, t Targets) func(rotunda.Member) bool {
+	f, known := a.cfg.Control.Fence(room)
+	t = t && a.TargetsIn(room)
+	return func(m rotunda.Member) bool { return known && f.Holds(m.Region) && (t == AllNodes || !m.Edge) }
+}
+
 // NodeIn returns the base URL of the nearest other core node in the given regions, or "" if none is reachable.
 func (a *Router) NodeIn(regions rotunda.Fence) (url string) {
 	if edges := a.ElsewhereIn(regions, 0, CoreNodes); len(edges) > 0 {

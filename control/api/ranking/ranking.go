@@ -27,8 +27,8 @@ const distanceStep = 5 * time.Millisecond
 const BusyLoad = 0.85
 
 // Rank lists the members that can take a new session, best guess first: those of self's own region, then by distance
-// from self, then by load. Members that are draining or not ready are left out; busy ones come after all others, and suspects last, because they may
-// only be slow.
+// from self, then by load. Members that are draining or not ready are left out; busy ones come after all others, then full ones, and
+// suspects last, because they may only be slow.
 func Rank(self rotunda.Member, members []rotunda.Member) []rotunda.Member {
 	var edges []rotunda.Member
 	for _, m := range members {
@@ -39,11 +39,22 @@ func Rank(self rotunda.Member, members []rotunda.Member) []rotunda.Member {
 	slices.SortFunc(edges, func(a, b rotunda.Member) int {
 		return cmp.Or(
 			compareBool(a.State == rotunda.Suspect, b.State == rotunda.Suspect),
-			compareBool(a.Load.Utilization >= BusyLoad, b.Load.Utilization >= BusyLoad),
+			cmp.Compare(crowding(a), crowding(b)),
 			cmp.Compare(nearness(self, a), nearness(self, b)), cmp.Compare(a.Load.Utilization, b.Load.Utilization),
 			cmp.Compare(a.Load.Listeners, b.Load.Listeners), cmp.Compare(a.ID, b.ID))
 	})
 	return withElsewhere(self, edges)
+}
+
+// crowding is 2 for a member that is full, 1 for one that is busy, and 0 for any other.
+func crowding(m rotunda.Member) int {
+	switch l := m.Load; {
+	case l.Utilization >= 1, l.Waiting > 0 && l.Free == 0:
+		return 2
+	case l.Utilization >= BusyLoad:
+		return 1
+	}
+	return 0
 }
 
 // Usable reports whether a member may be offered to clients.
@@ -135,11 +146,14 @@ func URLs(edges []EdgeEntry) (urls []string) {
 	return urls
 }
 
-// InTurn ranks other nodes for the nth client, so that equally near ones take turns.
+// InTurn ranks other nodes for the nth client, so that equally near and equally crowded ones take turns.
 func InTurn(self rotunda.Member, others []rotunda.Member, nth int) []EdgeEntry {
 	edges := Rank(self, others)
+	like := func(a, b rotunda.Member) bool {
+		return a.State == b.State && crowding(a) == crowding(b) && nearness(self, a) == nearness(self, b)
+	}
 	near := 0
-	for near < len(edges) && edges[near].State == edges[0].State && nearness(self, edges[near]) == nearness(self, edges[0]) {
+	for near < len(edges) && like(edges[near], edges[0]) {
 		near++
 	}
 	if near > 1 {
