@@ -57,6 +57,17 @@ func (h Holder) exempt(id rotunda.RoomID) bool {
 	return h.Claims.User == "" || h.Claims.Manages(id) || h.Visitor.Inspecting
 }
 
+// RunsShow reports whether the room depends on h, who therefore uses a full node's reserve instead of waiting: its owner, a user who is on
+// stage or expected there, a captioner, its backend or an operator.
+func (h Holder) RunsShow(s *room.State) bool {
+	c := h.Claims
+	if c.Administers(s.ID) || h.Visitor.Inspecting {
+		return true
+	}
+	granted := c.Room == s.ID && (c.Caption || c.Role.OnStage() && !s.Spent(c.User, c.Role))
+	return c.User != "" && (granted || c.User == s.Owner() || s.Role(c.User).OnStage() || s.IsInvited(c.User) || s.Interprets(c.User) != "")
+}
+
 // Request describes the connection for which a lease is opened.
 type Request struct {
 	Holder

@@ -28,7 +28,7 @@ type Limits struct {
 	SignIns      Rate // sign-ins begun, per address; default 20/s, burst 2000
 	Streams      int  // open event streams per address; default 8192
 	UserStreams  int  // and per user; default 256
-	StreamsTotal int  // open event streams of the node; default 16384
+	StreamsTotal int  // open event streams of the node; default 32768
 
 	Budgets Budgets
 }
@@ -70,7 +70,7 @@ func (l Limits) withDefaults() Limits {
 	for _, r := range new(Limiters).rates(&l) {
 		*r.rate = cmp.Or(*r.rate, r.usual)
 	}
-	l.Streams, l.UserStreams, l.StreamsTotal = cmp.Or(l.Streams, 8192), cmp.Or(l.UserStreams, 256), cmp.Or(l.StreamsTotal, 16384)
+	l.Streams, l.UserStreams, l.StreamsTotal = cmp.Or(l.Streams, 8192), cmp.Or(l.UserStreams, 256), cmp.Or(l.StreamsTotal, 32768)
 	l.Budgets = l.Budgets.withDefaults()
 	return l
 }

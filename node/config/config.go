@@ -233,7 +233,7 @@ type TURN struct {
 type Limits struct {
 	// Listeners (limits.listeners) is the maximum number of WebRTC listeners on this node. The node admits fewer if it
 	// measures that its cores cannot serve that many; rotunda_listeners_limit reports the effective limit.
-	// Further listeners go to another node or wait in line, but up to 256 users on stage are still admitted. Default: 20000.
+	// Further listeners go to another node or wait in line, but up to 256 of those who run a show are still admitted. Default: 20000.
 	Listeners int `yaml:"listeners" help:"maximum WebRTC listeners on this node" example:"5000" reload:"true"`
 	// Speakers (limits.speakers) is the maximum number of speakers on this node. Default: 4000.
 	Speakers int `yaml:"speakers" help:"maximum speakers on this node" example:"500" reload:"true"`
@@ -241,13 +241,13 @@ type Limits struct {
 	// fewer packets and then a lower bitrate. With 0, the node finds its uplink's capacity from packet loss. Default: 0.
 	BandwidthMbps int `yaml:"bandwidth_mbps" help:"maximum traffic to WebRTC clients, in Mbit/s" example:"800" reload:"true"`
 	// Players (limits.players) is the maximum number of listeners to the HTTP stream (listen.opus) and audio sockets on
-	// this node, together. Default: 20000.
+	// this node, together. Further listeners go to another node or wait in line, with the same reserve. Default: 20000.
 	Players int `yaml:"players" help:"maximum HTTP stream listeners and audio sockets on this node" example:"200" reload:"true"`
 	// TranscodedSockets (limits.transcoded_sockets) is the maximum number of audio sockets on this node that need a codec:
 	// those that receive or send PCM or μ-law, and those that both speak and receive the mix. Default: 50.
 	TranscodedSockets int `yaml:"transcoded_sockets" help:"maximum audio sockets on this node that need a codec" example:"400" reload:"true"`
-	// Streams (limits.streams) is the maximum number of open event feeds on this node. Each open page uses about one.
-	// Default: 16384.
+	// Streams (limits.streams) is the maximum number of open event feeds on this node. Each open page uses about one, also
+	// while it waits in line. Up to 1024 more are reserved for those who run a show. Default: 32768.
 	Streams int `yaml:"streams" help:"maximum open event feeds on this node" example:"5000" reload:"true"`
 	// AddressStreams (limits.address_streams) is the maximum number of open event feeds per address. Default: 8192.
 	AddressStreams int `yaml:"address_streams" help:"maximum open event feeds per address" example:"2000" reload:"true"`

@@ -61,7 +61,7 @@ func TestDefaults(t *testing.T) {
 		TLS:     TLS{CA: in("ca.crt"), Cert: in("node.crt"), Key: in("node.key")},
 		Tokens:  Tokens{SigningKey: in("token.key"), CreateRooms: "backend"},
 		Limits: Limits{
-			Listeners: 20000, Speakers: 4000, Players: 20000, TranscodedSockets: 50, Streams: 16384, AddressStreams: 8192, UserStreams: 256, Sessions: "500/s burst 5000", Reads: "2000/s burst 40000",
+			Listeners: 20000, Speakers: 4000, Players: 20000, TranscodedSockets: 50, Streams: 32768, AddressStreams: 8192, UserStreams: 256, Sessions: "500/s burst 5000", Reads: "2000/s burst 40000",
 			Commands: "1000/s burst 20000", UserCommands: "20/s burst 100", Guests: "100/s burst 10000", Rooms: "1/s burst 50",
 			MeshRooms: 100_000, GuestStorageMiB: 32, AccountStorageMiB: 256, AddressStorageMiB: 512, RoomStorageMiB: 2048,
 		},

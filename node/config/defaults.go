@@ -65,7 +65,7 @@ func (l Limits) withDefaults() Limits {
 		field *int
 		usual int
 	}{
-		{&l.Listeners, 20000}, {&l.Speakers, 4000}, {&l.Players, 20000}, {&l.TranscodedSockets, 50}, {&l.Streams, 16384}, {&l.AddressStreams, 8192},
+		{&l.Listeners, 20000}, {&l.Speakers, 4000}, {&l.Players, 20000}, {&l.TranscodedSockets, 50}, {&l.Streams, 32768}, {&l.AddressStreams, 8192},
 		{&l.MeshRooms, 100_000}, {&l.GuestStorageMiB, 32}, {&l.AccountStorageMiB, 256}, {&l.AddressStorageMiB, 512},
 		{&l.RoomStorageMiB, 2048},
 	} {

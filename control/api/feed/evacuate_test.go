@@ -28,7 +28,7 @@ func TestEvacuator(t *testing.T) {
 	a.SetLimits(1, 1, 3)
 	feeds := map[rotunda.UserID]*recordedStream{}
 	for user, id := range map[rotunda.UserID]rotunda.RoomID{"host": "cut", "listener": "cut", "other": "local"} {
-		s, err := a.seats.take(string(user), token.Claims{User: user}, nil, func() {})
+		s, err := a.seats.take(string(user), token.Claims{User: user}, 0, nil, func() {})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,6 +16,9 @@ import (
 // normally ends itself sooner, once it has sent that change.
 const lastEventGrace = 250 * time.Millisecond
 
+// showReserve is how many streams of those who run a show may exceed the limits of the node and of an address.
+const showReserve = 1024
+
 // ErrTooManyStreams means that an address or a user has reached its limit of open streams.
 var ErrTooManyStreams = errors.New("too many event streams")
 
@@ -49,13 +52,14 @@ type stream struct {
 }
 
 // take finds a place for a stream from an address. end will be called at most when the node closes its streams.
-func (s *seats) take(name string, claims token.Claims, lease *access.Lease, end func()) (*seat, error) {
+// The stream may exceed the limits of the node and of its address by reserve.
+func (s *seats) take(name string, claims token.Claims, reserve int, lease *access.Lease, end func()) (*seat, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.byName[name] >= s.perAddress || claims.User != "" && s.byUser[claims.User] >= s.perUser {
+	if s.byName[name] >= s.perAddress+reserve || claims.User != "" && s.byUser[claims.User] >= s.perUser {
 		return nil, ErrTooManyStreams
 	}
-	if s.closed || len(s.open) >= s.total {
+	if s.closed || len(s.open) >= s.total+reserve {
 		return nil, live.ErrOverloaded
 	}
 	t := &seat{name: name, claims: claims, lease: lease, end: end}
@@ -131,7 +135,11 @@ func (a *Server) openSeat(c Client, s *room.State, t access.Transport, end func(
 	if err != nil {
 		return nil, err
 	}
-	place, err := a.seats.take(c.Address, c.Claims, lease, end)
+	reserve := 0
+	if s == nil || c.RunsShow(s) { // only operators have a feed without a room
+		reserve = showReserve
+	}
+	place, err := a.seats.take(c.Address, c.Claims, reserve, lease, end)
 	if err != nil {
 		lease.Close()
 		return nil, err
