@@ -6,11 +6,25 @@ type Capacity struct {
 	Utilization       *GaugeVec // resource
 	UplinkRestriction *Gauge
 	UplinkCapacity    *Gauge
+	ListenersLimit    *Gauge
+	ListenersFree     *Gauge
+	ListenersWaiting  *Gauge
+	Waits             *CounterVec // outcome
+	WaitTime          *Histogram
 }
 
 func newCapacity(f factory) Capacity {
 	return Capacity{
-		Load: f.gauge("rotunda_load_ratio", "The highest of rotunda_utilization_ratio. Clients avoid a node from 0.85.", nil),
+		Load: f.gauge("rotunda_load_ratio", "Demand over capacity: the highest of rotunda_utilization_ratio, plus the waiting listeners as a share "+
+			"of the places. It exceeds 1 while listeners wait. Clients avoid a node from 0.85.", nil),
+		ListenersLimit: f.gauge("rotunda_listeners_limit", "The value of rotunda_listeners at which this node is full: its current HTTP players and audio "+
+			"sockets, plus limits.listeners or the lower number that its cores or limits.bandwidth_mbps can serve.", nil),
+		ListenersFree: f.gauge("rotunda_listeners_free",
+			"Places that this node has for new WebRTC listeners. It is 0 while the node is overloaded, draining or not ready.", nil),
+		ListenersWaiting: f.gauge("rotunda_listeners_waiting", "Listeners of any transport who wait in line for a place on this node.", nil),
+		Waits: f.counters("rotunda_waits_total", "Waits in line that have ended: with a place on this node, with a referral to another, "+
+			"or because the listener has not asked again for two minutes.", "outcome", []string{"entered", "referred", "left"}),
+		WaitTime: f.histogram("rotunda_wait_seconds", "Length of the waits in rotunda_waits_total.", []float64{5, 15, 60, 300, 900}),
 		Utilization: f.gauges("rotunda_utilization_ratio",
 			"Used share of the CPU quota, the busiest media loop, the bandwidth, the memory, and the places for sessions.",
 			"resource", []string{"cpu", "loop", "bandwidth", "memory", "places"}),

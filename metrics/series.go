@@ -10,7 +10,7 @@ var (
 	turnEnds      = []string{"time", "skipped", "left"}
 	memberStates  = []string{"alive", "draining", "suspect", "left", "dead"}
 	roomStates    = []string{"scheduled", "live", "ended"}
-	joinResults   = []string{"ok", "refused", "unknown_room", "unauthorized", "bad_offer", "busy", "failed"}
+	joinResults   = []string{"ok", "refused", "unknown_room", "unauthorized", "bad_offer", "referred", "waiting", "busy", "failed"}
 	ingestDrops   = []string{"muted", "not_granted", "rate", "size", "malformed", "late", "duplicate", "codec"}
 	ingestRepairs = []string{"red", "nack"}
 	renditions    = []string{"single", "merged", "redundant", "low"}
@@ -100,8 +100,6 @@ type Set struct {
 	ConfigGood        *Gauge
 	ConfigLoaded      *Gauge
 	Listeners         *Gauge
-	ListenersWaiting  *Gauge
-	ListenersLimit    *Gauge
 	Speakers          *Gauge
 	Joins             *CounterVec // result
 	JoinTime          *Histogram
@@ -179,7 +177,7 @@ func New(version, revision string) *Set {
 		ConfigLoaded:   f.gauge("rotunda_config_reload_success_timestamp_seconds", "Time of the last successful configuration load, as Unix time.", nil),
 		Listeners:      f.gauge("rotunda_listeners", "Media sessions on this node that receive audio.", nil),
 		Speakers:       f.gauge("rotunda_speakers", "Media sessions on this node that send audio.", nil),
-		Joins:          f.counters("rotunda_joins_total", "Requests for a media session, by result, except those of the probe. A WebRTC session counts as ok when it connects, and as failed if it never does.", "result", joinResults),
+		Joins:          f.counters("rotunda_joins_total", joinsHelp, "result", joinResults),
 		JoinTime:       f.histogram("rotunda_join_seconds", "Time from a listener's session request to its first audio packet.", joinBuckets),
 		IngestPackets:  f.counter("rotunda_ingest_packets_total", "RTP packets received from speakers."),
 		IngestDropped:  f.counters("rotunda_ingest_dropped_total", "RTP packets from speakers that were dropped, by reason.", "reason", ingestDrops),
@@ -274,9 +272,6 @@ func (s *Set) ofLinks(f factory) {
 
 // ofEgress adds the series of what a node sends to its listeners.
 func (s *Set) ofEgress(f factory) {
-	s.ListenersWaiting = f.gauge("rotunda_listeners_waiting", "Listeners who wait in line for a place on this node.", nil)
-	s.ListenersLimit = f.gauge("rotunda_listeners_limit",
-		"WebRTC listeners that this node admits: limits.listeners, or fewer if its cores or limits.bandwidth_mbps cannot serve that many.", nil)
 	s.EgressPackets = f.counter("rotunda_egress_packets_total", "RTP packets sent to listeners and speakers.")
 	s.EgressDropped = f.counters("rotunda_egress_dropped_total", "RTP packets not sent to a listener or speaker, by reason.", "reason", egressDrops)
 	s.EgressLost = f.gauge("rotunda_egress_lost_ratio", "Share of packets lost on the way to listeners, from their latest receiver reports.", nil)

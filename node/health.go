@@ -42,6 +42,7 @@ func (n *Node) registerProblems() {
 		}
 		return ""
 	})
+	l.RegisterOne(problem.Full, n.lineProblem)
 	l.Register(problem.Capacity, func() []string {
 		return []string{n.media.Uplink().Problem(), n.memoryProblem(), n.sockets.refusals.Problem()}
 	})
@@ -182,6 +183,7 @@ func (n adminNode) Liveness() admin.Liveness {
 	}
 	l := n.condition()
 	l.OK, l.Dependencies = true, append([]dependency.Status{}, n.dependencies.All()...)
+	l.Places = health.PlacesByRegion(n.mesh.Members())
 	return l
 }
 

@@ -46,9 +46,10 @@ func (n *Node) reportLoad(ctx context.Context) error {
 		n.metrics.BudgetsSpent.Set(float64(len(s.ledger.Spent())))
 		n.metrics.LogDiskFull.Set(metrics.Bool(s.log.StorageProblem() != ""))
 		used := cpu.share(now)
-		n.mesh.SetLoad(rotunda.Load{
-			Listeners: uint32(listeners), Speakers: uint32(open.Speakers), CPU: float32(used), Utilization: float32(n.measureUtilization(used, open)),
-		})
+		utilization := n.measureUtilization(used, open)
+		load := rotunda.Load{Listeners: uint32(listeners), Speakers: uint32(open.Speakers), CPU: float32(used), Utilization: float32(utilization)}
+		n.metrics.Load.Set(utilization + n.measurePlaces(now, s, open, &load))
+		n.mesh.SetLoad(load)
 		select {
 		case <-ctx.Done():
 			return nil
@@ -72,7 +73,7 @@ const (
 	idleMemory, listenerMemory = 100 << 20, 64 << 10
 )
 
-// measureUtilization publishes the use of each resource, and returns the highest. That is the node's load.
+// measureUtilization publishes the use of each resource, and returns the highest.
 func (n *Node) measureUtilization(cpu float64, open rooms.Sessions) (highest float64) {
 	media, memory := n.media.Utilization(), 0.0
 	if n.quota.Memory > 0 {
@@ -86,7 +87,6 @@ func (n *Node) measureUtilization(cpu float64, open rooms.Sessions) (highest flo
 		n.metrics.Utilization.With(resource).Set(min(share, 1))
 		highest = max(highest, min(share, 1))
 	}
-	n.metrics.Load.Set(highest)
 	return highest
 }
 

@@ -48,6 +48,8 @@ type services struct {
 	people       *people.Store
 	avatars      *people.Gallery
 	ledger       *budget.Ledger
+	lines        *webserver.Lines
+	waiting      atomic.Int64   // listeners in the lines, at the last report of the load
 	signIn       *oidc.Provider // nil unless oidc.issuer is set
 	residency    *residency.Ring
 	audit        *audit.Log
@@ -110,7 +112,7 @@ func (n *Node) openCore(s *services) (err error) {
 	})
 	s.ledger = budget.New(s.log.Table(budget.Stream), n.jobs, n.mesh.Now)
 	s.control = control.New(n.controlConfig(s))
-	s.access = access.New(s.control, s.people)
+	s.access, s.lines = access.New(s.control, s.people), webserver.NewLines(n.metrics)
 	var awaitCore func(context.Context) error
 	if n.isEdge {
 		awaitCore = n.uplink.AwaitCore
@@ -227,7 +229,7 @@ func (n *Node) serveWeb(ctx context.Context) error {
 	return webserver.Serve(ctx, webserver.Config{
 		Node: n.cfg, Version: n.opts.Build.ID(), TLS: n.certs.WebTLS(),
 		Listen: func(secure *tls.Config) net.Listener { return n.reserveDescriptors(n.sockets.web, true, secure) },
-		API:    s.api, Control: s.control, Rooms: s.rooms, Media: n.media, Mesh: n.mesh, Replays: replays,
+		API:    s.api, Control: s.control, Rooms: s.rooms, Media: n.media, Mesh: n.mesh, Lines: s.lines, Replays: replays,
 		Attach: n.attachWeb, Started: n.Started, Draining: n.drain.Draining, Outcomes: &n.outcomes,
 		NotReady: func() string { cause, _ := n.unready(time.Now()); return cause },
 		GeoIP:    func() *geo.Locator { return n.settings.Load().geoIP },

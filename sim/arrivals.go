@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"rotunda"
 	"rotunda/node/media/waitlist"
 )
 
@@ -51,7 +52,7 @@ func arrivalLoads(seed uint64) (all []ArrivalReport) {
 
 type joinRequest struct {
 	first time.Duration // when the listener first asked
-	key   string        // in the waiting line
+	user  rotunda.UserID
 }
 
 // arrive lets each node serve its requests in order, as fast as its core allows.
@@ -60,7 +61,7 @@ func (c crowd) arrive(d *dice) ArrivalReport {
 	due := map[time.Duration][]joinRequest{} // by tick
 	for i := range c.listeners {
 		at := time.Duration(d.unit() * float64(c.within)).Truncate(arrivalTick)
-		due[at] = append(due[at], joinRequest{at, strconv.Itoa(i)})
+		due[at] = append(due[at], joinRequest{at, rotunda.UserID(strconv.Itoa(i))})
 	}
 	r, queues, admitted := ArrivalReport{Case: c.name}, make([][]joinRequest, c.nodes), make([]int, c.nodes)
 	overrun := make([]time.Duration, c.nodes) // of the last request, into the next tick
@@ -78,7 +79,7 @@ func (c crowd) arrive(d *dice) ArrivalReport {
 					queues[n+1], spent = append(queues[n+1], q), spent+refusalCost
 				default:
 					spent += refusalCost
-					_, retry := line.Wait(time.Time{}.Add(now), q.key)
+					_, retry := line.Wait(time.Time{}.Add(now), line.Ask(time.Time{}.Add(now), waitlist.Listener{User: q.user}), false, 0)
 					again := (now + d.time(retry, retry*4/3)).Truncate(arrivalTick)
 					if due[again] = append(due[again], q); now >= arrivalWatched-lastPeriod {
 						r.Retries += 1 / lastPeriod.Seconds()

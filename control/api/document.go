@@ -193,7 +193,7 @@ func (a *Router) documentMedia() {
 		}},
 		{"whep", "Listening", "WHEP", "Receives the room's audio. It needs no token, except in a private room.", []*huma.Param{parameter("pass", "query", "The pass from the stay event, for rejoining a locked room.", ""), language,
 			parameter("wait", "query", "Connect to a scheduled room, and receive its audio once it starts. Without it, the response is 409 not-live.", "true"),
-			parameter("sent-on", "query", "If the node is full, wait in its line. The response is then 503 busy, with the headers Rotunda-Position and Retry-After.", "true"),
+			parameter("sent-on", "query", "Another node has referred the client. If this one is full too, the client gets a position in its line before the next referral.", "true"),
 			parameter("hold", "query", "Connect without joining the room or receiving audio, until the session is started. A session that is not started within a minute ends.", "true")}},
 	} {
 		endpoint, listens := "/v1/rooms/{room}/"+kind.path, kind.path == "whep"

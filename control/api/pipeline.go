@@ -93,6 +93,7 @@ func (x *exchange) refusal(err error) error {
 	if err == nil || x.route.Refuse == nil {
 		return err
 	}
+	setAPIHeaders(x.w.Header())
 	x.route.Refuse(x.w, x.r, err)
 	return errAnswered
 }

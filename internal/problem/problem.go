@@ -24,6 +24,7 @@ const (
 	LogAtRisk      Kind = "log_at_risk"
 	DNS            Kind = "dns"
 	LinkDown       Kind = "link_down"
+	Full           Kind = "full"
 	Capacity       Kind = "capacity"
 	LinkImpaired   Kind = "link_impaired"
 	Settings       Kind = "settings"
@@ -44,8 +45,8 @@ const (
 
 // Kinds lists the kinds that a node reports, beginning with what users experience.
 var Kinds = []Kind{
-	Stalled, Unhealthy, Audio, Isolated, LogSplit, LogUnavailable, LogStorage, LogAtRisk, DNS, LinkDown, Capacity, LinkImpaired, Settings,
-	HTTPS, Certificate, Expiry, Clock, Gossip, Dependency, Webhook, Maintenance, Budget, Backup, OneMachine,
+	Stalled, Unhealthy, Audio, Isolated, LogSplit, LogUnavailable, LogStorage, LogAtRisk, DNS, LinkDown, Full, Capacity, LinkImpaired,
+	Settings, HTTPS, Certificate, Expiry, Clock, Gossip, Dependency, Webhook, Maintenance, Budget, Backup, OneMachine,
 }
 
 // Problem is something that an operator should fix.

@@ -8,6 +8,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/internal/dependency"
+	"rotunda/internal/health"
 	"rotunda/internal/problem"
 	"rotunda/node/membership"
 	"rotunda/node/rooms/trace"
@@ -19,6 +20,7 @@ type Liveness struct {
 	Dependencies []dependency.Status `json:"dependencies,omitzero"`
 	LosingAudio  bool                `json:"losingAudio,omitempty"`
 	OK           bool                `json:"ok"`
+	Places       []health.Places     `json:"places,omitempty"` // of the whole mesh, by region
 	Problems     []problem.Problem   `json:"problems,omitempty"`
 	Reason       string              `json:"reason,omitempty"` // why it is not OK
 	Unhealthy    bool                `json:"unhealthy,omitempty"`

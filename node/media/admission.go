@@ -11,7 +11,6 @@ import (
 func (s *Server) SetMax(listeners, speakers int) {
 	s.listenersMax.Store(int64(listeners))
 	s.speakersMax.Store(int64(speakers))
-	s.metrics.ListenersLimit.Set(float64(s.listenersLimit()))
 }
 
 // overloaded reports whether the node has no CPU time, bandwidth or memory for another listener.
@@ -29,15 +28,26 @@ func (s *Server) FreePlaces() int {
 	return s.withinLimits()
 }
 
+// Places returns how many listeners the server can serve, and how many more it has room for. Unlike FreePlaces, it does not limit the
+// number of concurrent handshakes.
+func (s *Server) Places() (limit, free int) {
+	if limit = s.listenersLimit(); s.overloaded() {
+		return limit, 0
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return limit, max(0, limit-(len(s.sessions)-s.speakers))
+}
+
 // withinLimits returns how many more listeners the limits allow. The caller holds s.mu.
 func (s *Server) withinLimits() int {
 	return max(0, min(s.listenersLimit()-(len(s.sessions)-s.speakers), pendingMax-int(s.pending.Load())))
 }
 
-// admit adds a session if the limits allow it. An overloaded node refuses listeners but still admits users on stage,
-// because the room depends on them.
-func (s *Server) admit(n *Session, onStage bool) error {
-	if !onStage && s.overloaded() {
+// admit adds a session if the limits allow it. An overloaded node refuses listeners but still admits speakers and
+// reserved sessions, because the room depends on them.
+func (s *Server) admit(n *Session, reserved bool) error {
+	if !reserved && s.overloaded() {
 		return fmt.Errorf("%w: the node is overloaded", ErrBusy)
 	}
 	s.mu.Lock()
@@ -47,7 +57,7 @@ func (s *Server) admit(n *Session, onStage bool) error {
 		return ErrClosed
 	case n.mic != nil && s.speakers >= int(s.speakersMax.Load()):
 		return ErrBusy
-	case n.mic == nil && len(s.sessions)-s.speakers >= int(s.listenersMax.Load())+stageReserve, !onStage && s.withinLimits() == 0:
+	case n.mic == nil && len(s.sessions)-s.speakers >= int(s.listenersMax.Load())+ShowReserve, !reserved && s.withinLimits() == 0:
 		return ErrBusy
 	}
 	if n.mic != nil {

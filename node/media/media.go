@@ -59,8 +59,8 @@ const (
 	// listenersMaxDefault and speakersMaxDefault are the default limits on receiving and sending sessions. Each session
 	// takes 25 KiB.
 	listenersMaxDefault, speakersMaxDefault = 20_000, 4000
-	// stageReserve is how many receiving sessions of users on stage may exceed the limit on listeners.
-	stageReserve = 256
+	// ShowReserve is how many receiving sessions of those who run a show may exceed a limit on listeners.
+	ShowReserve = 256
 	// pendingMax limits the sessions that have not finished their handshake.
 	pendingMax = 2048
 	// addressesMax is the maximum number of ICE candidates in an answer.

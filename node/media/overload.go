@@ -114,7 +114,6 @@ func (s *Server) controlOverload(now time.Time) {
 	s.capacity.evaluate()
 	current := int(s.frames.Load())
 	s.setFrames(max(l.frames(current), s.capacity.longFrames(int(float64(l.sessions)/s.cores), current)))
-	s.metrics.ListenersLimit.Set(float64(s.listenersLimit()))
 }
 
 // grace returns how much longer than usual the room waits for the remaining frames of a merged packet. In a large room, they

@@ -129,13 +129,13 @@ func (s *Server) Play(_ context.Context, room *Room, offer string) (*Session, st
 	return s.open(room, offer, nil, false)
 }
 
-// PlayOnStage is like Play for a user on stage, who must hear the others. A full node still admits stageReserve such sessions.
-func (s *Server) PlayOnStage(_ context.Context, room *Room, offer string) (*Session, string, error) {
+// PlayReserved is like Play for a user who runs the show. A full node still admits ShowReserve such sessions.
+func (s *Server) PlayReserved(_ context.Context, room *Room, offer string) (*Session, string, error) {
 	return s.open(room, offer, nil, true)
 }
 
 // open answers an offer. With a microphone, the client sends audio.
-func (s *Server) open(room *Room, offer string, mic *microphone, onStage bool) (*Session, string, error) {
+func (s *Server) open(room *Room, offer string, mic *microphone, reserved bool) (*Session, string, error) {
 	facts, err := readOffer(offer, mic != nil)
 	if err != nil {
 		return nil, "", err
@@ -168,7 +168,7 @@ func (s *Server) open(room *Room, offer string, mic *microphone, onStage bool) (
 		return nil, "", fmt.Errorf("%w: %v", ErrOffer, err)
 	}
 	n.handshake = newHandshake(n, cert, facts.fingerprint, facts.passive)
-	if err := s.admit(n, onStage); err != nil {
+	if err := s.admit(n, reserved); err != nil {
 		return nil, "", err
 	}
 	n.shard.sessions.Add(1)

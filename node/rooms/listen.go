@@ -9,6 +9,7 @@ import (
 	"rotunda/control/access"
 	"rotunda/control/live"
 	"rotunda/control/room"
+	"rotunda/node/media"
 	"rotunda/node/media/httpstream"
 )
 
@@ -49,6 +50,8 @@ func (r *server) checkListenable(ctx context.Context) error {
 type StreamOptions struct {
 	Language string // the interpretation channel; empty: the floor
 	Unpadded bool
+	// OutOfTurn says that other listeners have waited longer for the free places.
+	OutOfTurn bool
 }
 
 // Listen opens a room's program as an HTTP stream. The holder in q appears in the list of listeners and the attendance, and
@@ -57,20 +60,46 @@ func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID, o StreamOptions,
 	if err := id.Valid(); err != nil {
 		return nil, control.ErrUnknownRoom
 	}
-	// Players are limited because each one keeps a connection open.
-	sockets, _ := rs.sockets.counts()
-	if most := rs.cfg.Players(); int(rs.sessions.players.Add(1))+sockets > most {
-		rs.sessions.players.Add(-1)
-		return nil, fmt.Errorf("limit of %d players reached: %w", most, live.ErrOverloaded)
-	}
 	r := rs.hold(id)
 	s, err := rs.joinStream(ctx, r, o, q)
 	if err != nil {
 		rs.release(r)
-		rs.sessions.players.Add(-1)
 		return nil, err
 	}
 	return s, nil
+}
+
+// ErrNoPlayerPlace means that the node has no place for an HTTP stream, or that other listeners have waited longer for it.
+var ErrNoPlayerPlace = fmt.Errorf("no place for another player: %w", live.ErrOverloaded)
+
+// FreePlayers returns how many more HTTP streams and audio sockets the node would admit now.
+func (rs *Rooms) FreePlayers() int {
+	if rs.cfg.Media.MemoryFull() {
+		return 0
+	}
+	sockets, _ := rs.sockets.counts()
+	return max(0, rs.cfg.Players()-int(rs.sessions.players.Load())-sockets)
+}
+
+// playersLimit returns the limit on HTTP streams and audio sockets that applies to h. They are limited because each keeps a connection open.
+func (rs *Rooms) playersLimit(state *room.State, h access.Holder) int {
+	if h.RunsShow(state) {
+		return rs.cfg.Players() + media.ShowReserve
+	}
+	return rs.cfg.Players()
+}
+
+// reservePlayer counts an HTTP stream against the limit. Unless it fails, the caller must decrement rs.sessions.players at the end.
+func (rs *Rooms) reservePlayer(state *room.State, h access.Holder, outOfTurn bool) error {
+	if outOfTurn && !h.RunsShow(state) {
+		return ErrNoPlayerPlace
+	}
+	sockets, _ := rs.sockets.counts()
+	if int(rs.sessions.players.Add(1))+sockets > rs.playersLimit(state, h) {
+		rs.sessions.players.Add(-1)
+		return ErrNoPlayerPlace
+	}
+	return nil
 }
 
 // joinStream adds an HTTP stream player to the room's audience until its stream ends.
@@ -86,6 +115,9 @@ func (rs *Rooms) joinStream(ctx context.Context, r *server, o StreamOptions, q a
 	if err != nil {
 		return nil, err
 	}
+	if err := rs.reservePlayer(state, q.Holder, o.OutOfTurn); err != nil {
+		return nil, err
+	}
 	s := r.broadcast(d, o.Unpadded).Player()
 	s.Since = r.audioHorizon(state, live.Reader{Holder: q.Holder})
 	p := newPlayer("", "", s, d)
@@ -94,6 +126,7 @@ func (rs *Rooms) joinStream(ctx context.Context, r *server, o StreamOptions, q a
 	}
 	q.Transport = access.Stream
 	if err := r.join(p, q); err != nil {
+		rs.sessions.players.Add(-1)
 		return nil, err
 	}
 	removeBot := r.audience.AddIfBot(p.bot && p.bearer != bearer{}, q.Claims.User, q.Claims.Name)

@@ -121,8 +121,8 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 		return nil, "", err
 	}
 	play := rs.cfg.Media.Play
-	if state, err := r.current(ctx); err == nil && state.Role(q.Claims.User).OnStage() {
-		play = rs.cfg.Media.PlayOnStage
+	if state, err := r.current(ctx); err == nil && (access.Holder{Claims: q.Claims}).RunsShow(state) {
+		play = rs.cfg.Media.PlayReserved
 	} else if q.OutOfTurn {
 		return nil, "", media.ErrBusy
 	}

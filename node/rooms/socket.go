@@ -85,11 +85,17 @@ func (rs *Rooms) OpenSocket(ctx context.Context, q SocketRequest) (*Socket, erro
 		}
 	}
 	s := &Socket{rooms: rs, request: q, actor: actor}
-	if err := rs.reserveSocket(s); err != nil {
-		return nil, err
-	}
 	r := rs.hold(q.Room)
 	defer rs.release(r)
+	players := rs.cfg.Players()
+	if rs.FreePlayers() == 0 { // only then does the room decide
+		if state, err := r.current(ctx); err == nil {
+			players = rs.playersLimit(state, access.Holder{Claims: q.Claims})
+		}
+	}
+	if err := rs.reserveSocket(s, players); err != nil {
+		return nil, err
+	}
 	if err = rs.applyGrant(ctx, r, actor); err == nil {
 		err = s.prepareMic(ctx, r)
 	}
@@ -114,8 +120,9 @@ func (rs *Rooms) OpenSocket(ctx context.Context, q SocketRequest) (*Socket, erro
 }
 
 // reserveSocket counts a socket against the limits, or returns the limit that it would exceed.
-func (rs *Rooms) reserveSocket(s *Socket) error {
-	limits, players := rs.cfg.SocketLimits(), rs.cfg.Players()
+// players is the limit on HTTP streams and audio sockets for its user.
+func (rs *Rooms) reserveSocket(s *Socket, players int) error {
+	limits := rs.cfg.SocketLimits()
 	set, needsCodec := &rs.sockets, transcoded(s.request.Options)
 	set.mu.Lock()
 	defer set.mu.Unlock()

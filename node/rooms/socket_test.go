@@ -38,7 +38,7 @@ func TestSocketQuotas(t *testing.T) {
 				Room: rotunda.RoomID(value(c.room)), Claims: token.Claims{User: rotunda.UserID(value(c.user))}, Address: value(c.address),
 				Options: audiosocket.Options{Format: audiosocket.Format{Encoding: c.encoding}, Receive: audiosocket.ReceiveMix},
 			}}
-			if err := rs.reserveSocket(s); err == nil {
+			if err := rs.reserveSocket(s, rs.cfg.Players()); err == nil {
 				open = append(open, s)
 			} else if !errors.Is(err, live.ErrSocketQuota) {
 				t.Fatalf("%s: error %v, want %v", c.name, err, live.ErrSocketQuota)

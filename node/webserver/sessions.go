@@ -23,38 +23,33 @@ func (s *server) openSession(ctx context.Context, q whip.Request) (_ whip.Sessio
 	if !s.Started() {
 		return nil, "", fmt.Errorf("%w: the node is starting", whip.ErrBusy)
 	}
+	a := &applicant{
+		who: listenerOf(q.Room, q.Claims.User, q.Address), pool: webRTCPlaces,
+		pinned: q.Pinned || q.Nearer, sentOn: q.SentOn, optional: q.Probe || q.Hold || q.Nearer,
+	}
+	if q.Kind == whip.Play {
+		s.Lines.ask(a)
+		q.OutOfTurn = !a.turn.MayEnter(s.Media.FreePlaces())
+	}
 	if s.Draining() {
-		return nil, "", s.redirectIfBusy(ctx, errDraining, q)
+		return nil, "", s.refuse(ctx, errDraining, q, a)
 	}
 	if q.Kind == whip.Publish {
 		if ctx, err = s.API.Meter(ctx, api.Reserved, q.Claims, q.Room); err != nil {
 			return nil, "", err
 		}
 	}
-	q.OutOfTurn = q.Kind == whip.Play && !s.waiting.mayEnter(q, s.Media.FreePlaces())
 	session, answer, err := s.Rooms.Open(ctx, q)
 	if err != nil {
-		return nil, "", s.refuse(ctx, err, q)
+		return nil, "", s.refuse(ctx, err, q, a)
 	}
-	if q.Kind == whip.Play {
-		s.waiting.remove(q)
-	}
+	s.Lines.admit(a)
 	s.Logger.Info("media session opened", "kind", q.Kind, "room", q.Room, "user", q.Claims.User, "session", session.ID(), "request", api.RequestID(ctx))
 	return session, answer, nil
 }
 
-// refuse returns the refusal of a session. A listener whom a full node cannot send elsewhere gets a position in its line.
-func (s *server) refuse(ctx context.Context, err error, q whip.Request) error {
-	refusal := s.redirectIfBusy(ctx, err, q)
-	_, redirected := errors.AsType[*whip.Redirect](refusal)
-	if !errors.Is(err, whip.ErrFull) || q.Kind != whip.Play || q.Probe || q.Hold || redirected && !q.Stays {
-		return refusal
-	}
-	return s.waiting.wait(q)
-}
-
-// redirectIfBusy turns a refusal for lack of capacity into a redirect, if another node can take the session.
-func (s *server) redirectIfBusy(ctx context.Context, err error, q whip.Request) error {
+// refuse turns a refusal for lack of capacity into a redirect if another node can take the session, or into a position in line.
+func (s *server) refuse(ctx context.Context, err error, q whip.Request, a *applicant) error {
 	if !errors.Is(err, whip.ErrBusy) {
 		return err
 	}
@@ -62,11 +57,23 @@ func (s *server) redirectIfBusy(ctx context.Context, err error, q whip.Request) 
 	if q.Browser { // it is not redirected, and chooses the node and the token itself
 		targets = api.AllNodes
 	}
-	bases := otherNodes(s.API.Router, err, q.Room, targets)
+	redirect := &whip.Redirect{Why: err, Header: http.Header{}, Waited: a.turn.InLine()}
+	var bases []string
+	if q.Kind == whip.Play && errors.Is(err, whip.ErrFull) {
+		nodes, waiting := s.Lines.refuse(a, s.API.View, s.API.Eligible(q.Room, targets))
+		if waiting != nil {
+			return waiting
+		}
+		for _, n := range nodes {
+			bases, redirect.Nodes = append(bases, n.URL), append(redirect.Nodes, whip.Node{URL: n.URL, Edge: n.Edge})
+		}
+	} else if bases = otherNodes(s.API.Router, err, q.Room, targets); len(bases) > 0 {
+		s.Lines.release(a)
+	}
 	if len(bases) == 0 {
 		return err
 	}
-	redirect := &whip.Redirect{URL: bases[0] + "/v1/rooms/" + string(q.Room) + "/" + string(q.Kind), Why: err, Header: http.Header{}}
+	redirect.URL = bases[0] + "/v1/rooms/" + string(q.Room) + "/" + string(q.Kind)
 	api.AddAlternatives(redirect.Header, bases[1:])
 	return redirect
 }

@@ -1,6 +1,7 @@
 package webserver
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
+	"rotunda/internal/wait"
 	"rotunda/node/drain"
 	"rotunda/node/media/httpstream"
 	"rotunda/node/media/whip"
@@ -28,19 +30,19 @@ func (s *server) serveStream(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	options := rooms.StreamOptions{Language: language, Unpadded: whip.IsSet(r.URL.Query(), "unpadded")}
-	answered := s.trackJoin(r.Context())
-	stream, err := s.openStream(r, id, options)
-	answered(err)
-	if errors.Is(err, api.ErrOverloaded) && !whip.MustStay(r) {
-		if base := Elsewhere(r.Context(), s.API.Router, err, id); base != "" {
-			http.Redirect(w, r, whip.Onwards(base, r), http.StatusTemporaryRedirect)
-			return
-		}
-	}
-	if err != nil {
-		api.WriteProblem(w, r, err)
+	stream, base, err := s.awaitStream(r, id, options)
+	switch {
+	case base != "":
+		s.Metrics.Joins.With(whip.JoinResult(http.StatusTemporaryRedirect)).Inc()
+		http.Redirect(w, r, whip.Onwards(base, r), http.StatusTemporaryRedirect)
+		return
+	case errors.Is(err, errGaveUp):
+		return
+	case err != nil:
+		s.refuseStream(w, r, err)
 		return
 	}
+	s.Metrics.Joins.With(whip.JoinResult(http.StatusCreated)).Inc()
 	s.Outcomes.Connected()
 	whip.CountMove(s.Metrics, r)
 	kind := httpstream.KindOf(r)
@@ -52,15 +54,72 @@ func (s *server) serveStream(w http.ResponseWriter, r *http.Request) {
 	s.Logger.Info("media session ended", "kind", "stream", "room", id, "reason", reason, "duration", time.Since(opened).Round(time.Second))
 }
 
-// openStream opens the stream. If the request has a valid token for the room, in its header or its query, the stream
-// belongs to that user, as [rooms.Rooms.Listen] describes.
-func (s *server) openStream(r *http.Request, id rotunda.RoomID, o rooms.StreamOptions) (*httpstream.Stream, error) {
-	if s.Draining() {
-		return nil, drain.ErrDraining
+// refuseStream responds with err, and counts the join.
+func (s *server) refuseStream(w http.ResponseWriter, r *http.Request, err error) {
+	response := &whip.StatusRecorder{ResponseWriter: w}
+	if s.API.Refuse(response, r, err); r.Method != http.MethodHead {
+		s.Metrics.Joins.With(whip.JoinResult(response.Status)).Inc()
 	}
-	h := api.HolderOf(r.Context())
+}
+
+// heldPlayersMax limits the requests for an HTTP stream that wait in line, because each keeps a connection open.
+const heldPlayersMax = 4096
+
+var errGaveUp = errors.New("the player has left the line")
+
+// awaitStream opens the stream, or returns the base URL of another node for it. Players do not retry, so a full node holds the
+// request and asks for a place on the player's behalf.
+//
+// If the request has a valid token for the room, in its header or its query, the stream belongs to that user, as
+// [rooms.Rooms.Listen] describes.
+func (s *server) awaitStream(r *http.Request, id rotunda.RoomID, o rooms.StreamOptions) (stream *httpstream.Stream, base string, err error) {
+	ctx, h := r.Context(), api.HolderOf(r.Context())
 	if h.Claims.For(id) != nil {
 		h.Claims = token.Claims{}
 	}
-	return s.Rooms.Listen(r.Context(), id, o, access.Request{Holder: h})
+	defer s.heldPlayers.Add(-1)
+	a := &applicant{
+		who: listenerOf(id, h.Claims.User, s.API.ClientAddress(r)), pool: playerPlaces,
+		pinned: whip.Pinned(r), sentOn: whip.SentOn(r), optional: s.heldPlayers.Add(1) > heldPlayersMax,
+	}
+	for {
+		s.Lines.ask(a)
+		o.OutOfTurn = !a.turn.MayEnter(s.Rooms.FreePlayers())
+		stream, err = s.openStream(ctx, id, o, h)
+		if err == nil {
+			s.Lines.admit(a)
+			return stream, "", nil
+		}
+		if !errors.Is(err, rooms.ErrNoPlayerPlace) {
+			break
+		}
+		nodes, waiting := s.Lines.refuse(a, s.API.View, s.API.Eligible(id, api.TargetsOf(ctx)))
+		switch {
+		case len(nodes) > 0:
+			return nil, nodes[0].URL, nil
+		case waiting == nil || waiting.Position == 0:
+			return nil, "", err
+		case !waiting.Repeated:
+			s.Metrics.Joins.With(whip.JoinWaiting).Inc()
+		}
+		if !wait.Sleep(ctx, waiting.Retry) {
+			return nil, "", errGaveUp
+		}
+	}
+	if errors.Is(err, api.ErrOverloaded) && !a.pinned && (!a.sentOn || a.turn.InLine()) {
+		if base = Elsewhere(ctx, s.API.Router, err, id); base != "" {
+			s.Lines.release(a)
+		}
+	}
+	return nil, base, err
+}
+
+// openStream makes one attempt to open the stream.
+func (s *server) openStream(ctx context.Context, id rotunda.RoomID, o rooms.StreamOptions, h access.Holder) (_ *httpstream.Stream, err error) {
+	answered := s.trackJoin(ctx)
+	defer func() { answered(err) }()
+	if s.Draining() {
+		return nil, drain.ErrDraining
+	}
+	return s.Rooms.Listen(ctx, id, o, access.Request{Holder: h})
 }

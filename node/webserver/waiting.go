@@ -1,59 +1,159 @@
 package webserver
 
 import (
-	"cmp"
-	"context"
+	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
-	"rotunda/internal/wait"
+	"rotunda"
+	"rotunda/control/api/ranking"
 	"rotunda/metrics"
 	"rotunda/node/media/waitlist"
 	"rotunda/node/media/whip"
 )
 
-// waiting holds the listeners who wait for a place on this node. It is safe for concurrent use.
-type waiting struct {
-	gauge *metrics.Gauge
+// A pool is a kind of place. Each has its own limit and its own line.
+type pool int
 
-	mu   sync.Mutex // guards list
-	list waitlist.List
-}
+const (
+	webRTCPlaces pool = iota // limits.listeners
+	playerPlaces             // limits.players
+	pools
+)
 
-// waitingKey identifies a listener across requests. Listeners without a token share a position with others at their address.
-func waitingKey(q whip.Request) string { return cmp.Or(string(q.Claims.User), "@"+q.Address) }
-
-func (w *waiting) mayEnter(q whip.Request, free int) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.list.MayEnter(time.Now(), waitingKey(q), free)
-}
-
-// wait gives a listener a position, and returns it as a refusal.
-func (w *waiting) wait(q whip.Request) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	now, key := time.Now(), waitingKey(q)
-	repeated := w.list.Contains(key)
-	position, retry := w.list.Wait(now, key)
-	w.gauge.Set(float64(w.list.Len(now)))
-	return &whip.Waiting{Position: position, Retry: retry, Repeated: repeated}
-}
-
-func (w *waiting) remove(q whip.Request) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.list.Remove(waitingKey(q))
-}
-
-// waitingEvery is how often the gauge is updated for listeners who have entered or given up.
-const waitingEvery = 5 * time.Second
-
-// run keeps the gauge up to date until ctx ends.
-func (w *waiting) run(ctx context.Context) {
-	for wait.Tick(ctx, waitingEvery) {
-		w.mu.Lock()
-		w.gauge.Set(float64(w.list.Len(time.Now())))
-		w.mu.Unlock()
+// free returns the places of the pool that a node reports as free.
+func (p pool) free(l rotunda.Load) uint32 {
+	if p == playerPlaces {
+		return l.FreePlayers
 	}
+	return l.Free
+}
+
+// vacanciesFor is how long the lines use one reading of gossip, so that a refusal does not cost a copy of all members.
+const vacanciesFor = 250 * time.Millisecond
+
+// Lines holds the listeners who wait for a place on this node. It is safe for concurrent use.
+type Lines struct {
+	metrics *metrics.Set
+
+	mu        sync.Mutex // guards what follows
+	lists     [pools]waitlist.List
+	self      rotunda.Member
+	vacancies [pools][]ranking.Vacancy
+	elsewhere int // listeners who wait at other nodes
+	readAt    time.Time
+}
+
+// NewLines returns empty lines.
+func NewLines(m *metrics.Set) *Lines { return &Lines{metrics: m} }
+
+// applicant is a listener who asks for a place.
+type applicant struct {
+	who  waitlist.Listener
+	pool pool
+	turn waitlist.Turn // set by Lines.ask
+
+	pinned   bool // must not be referred
+	sentOn   bool // has just been referred here, and must wait before the next referral
+	optional bool // takes no position, because it has audio already or does not need it yet
+}
+
+// listenerOf identifies a listener by their user, or by their address if they have no token.
+func listenerOf(room rotunda.RoomID, user rotunda.UserID, address string) waitlist.Listener {
+	if user != "" {
+		address = ""
+	}
+	return waitlist.Listener{Room: room, User: user, Address: address}
+}
+
+func (l *Lines) ask(a *applicant) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	a.turn = l.lists[a.pool].Ask(time.Now(), a.who)
+}
+
+// admit ends the wait of a listener who has got a place here.
+func (l *Lines) admit(a *applicant) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lists[a.pool].Admit(a.turn)
+}
+
+// release ends the wait of a listener who is sent away because this node no longer serves their room.
+func (l *Lines) release(a *applicant) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lists[a.pool].Refer(time.Now(), a.turn)
+}
+
+// meshView returns this node and all members.
+type meshView func() (self rotunda.Member, members []rotunda.Member)
+
+// refuse decides about a listener who has got no place here. It returns other nodes if it is the listener's turn for their free
+// places, and otherwise a position. It returns neither for an optional request. eligible says which nodes may serve the listener.
+func (l *Lines) refuse(a *applicant, view meshView, eligible func(rotunda.Member) bool) ([]ranking.EdgeEntry, *whip.Waiting) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now, list := time.Now(), &l.lists[a.pool]
+	if now.Sub(l.readAt) >= vacanciesFor {
+		l.read(view())
+		l.readAt = now
+	}
+	all := l.vacancies[a.pool]
+	usable := slices.DeleteFunc(slices.Clone(all), func(v ranking.Vacancy) bool { return a.pinned || !eligible(v.Member) })
+	if !a.sentOn || a.turn.InLine() {
+		line := ranking.Line{Ahead: a.turn.MovableAhead, Here: list.Len(now), Elsewhere: l.elsewhere}
+		if nodes := ranking.Refer(l.self, usable, line, rand.IntN); nodes != nil {
+			list.Refer(now, a.turn)
+			return nodes, nil
+		}
+	}
+	if a.optional {
+		return nil, nil
+	}
+	position, retry := list.Wait(now, a.turn, a.pinned || len(usable) == 0 && len(all) > 0, l.elsewhere)
+	l.publish(now)
+	return nil, &whip.Waiting{Position: position, Retry: retry, Repeated: a.turn.InLine()}
+}
+
+// read notes the vacancies and the lines of the other nodes. The caller holds l.mu.
+func (l *Lines) read(self rotunda.Member, members []rotunda.Member) {
+	l.self, l.elsewhere = self, 0
+	for p := range pools {
+		l.vacancies[p] = ranking.Vacancies(self, members, p.free)
+	}
+	for _, m := range members {
+		if m.ID != self.ID && m.State.Up() {
+			l.elsewhere += int(m.Load.Waiting)
+		}
+	}
+}
+
+// publish updates the gauge, and returns the lengths of the lines. The caller holds l.mu.
+func (l *Lines) publish(now time.Time) (webRTC, players int) {
+	webRTC, players = l.lists[webRTCPlaces].Len(now), l.lists[playerPlaces].Len(now)
+	l.metrics.ListenersWaiting.Set(float64(webRTC + players))
+	return webRTC, players
+}
+
+// LineReport describes the listeners who wait at a node.
+type LineReport struct {
+	WebRTC, Players int // who waits for a place of limits.listeners and of limits.players
+	ByRoom          map[rotunda.RoomID]waitlist.Waits
+}
+
+// Report updates the metrics, and returns what has happened since the last call. Call it about once a second.
+func (l *Lines) Report(now time.Time) LineReport {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r := LineReport{ByRoom: map[rotunda.RoomID]waitlist.Waits{}}
+	for p := range pools {
+		for _, ended := range l.lists[p].Report(now, r.ByRoom) {
+			l.metrics.Waits.With(string(ended.Outcome)).Inc()
+			l.metrics.WaitTime.Observe(ended.Waited.Seconds())
+		}
+	}
+	r.WebRTC, r.Players = l.publish(now)
+	return r
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -52,6 +53,7 @@ type Config struct {
 	Rooms   *rooms.Rooms
 	Media   *media.Server
 	Mesh    *cascade.Mesh
+	Lines   *Lines
 
 	Replays Replays // nil if the node serves no recordings
 
@@ -71,14 +73,14 @@ type Config struct {
 // server is the state of Serve.
 type server struct {
 	Config
-	waiting     waiting
+	heldPlayers atomic.Int32 // requests for an HTTP stream that wait in line
 	connections *connections
 	unlocated   sync.Map // regions for which a GeoIP warning has been logged
 }
 
 // Serve serves the public port until ctx ends.
 func Serve(ctx context.Context, cfg Config) error {
-	s := &server{Config: cfg, waiting: waiting{gauge: cfg.Metrics.ListenersWaiting}, connections: newConnections()}
+	s := &server{Config: cfg, connections: newConnections()}
 	relays, err := OpenRelays(cfg.Node.TURN)
 	if err != nil {
 		return err
@@ -98,7 +100,6 @@ func Serve(ctx context.Context, cfg Config) error {
 	h.RegisterOnShutdown(cfg.API.Feeds().Close)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return run(ctx) })
-	g.Go(func() error { s.waiting.run(ctx); return nil })
 	g.Go(func() error { return httpserver.Run(ctx, h, func() error { return port.serve(h) }) })
 	return g.Wait()
 }
@@ -162,7 +163,7 @@ func (s *server) addMedia(external, embedded whip.Relays) {
 	s.addSessions(sessions, whip.Play, api.AuditListening)
 	a.Handle(api.Operation{
 		Method: http.MethodGet, Path: "/v1/rooms/{room}/listen.opus", Kind: api.Media, AcceptsToken: true, TokenInQuery: true, IgnoresBadToken: true,
-		Edge: api.Serve, Tokens: api.MediaTokens, Audit: api.AuditListening,
+		Edge: api.Serve, Tokens: api.MediaTokens, Audit: api.AuditListening, Refuse: s.refuseStream,
 	}, s.redirectToNearer(s.serveStream))
 }
 

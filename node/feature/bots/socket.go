@@ -82,24 +82,13 @@ func (s *server) refuse(w http.ResponseWriter, r *http.Request, err error) {
 			return
 		}
 	}
-	response := &statusRecorder{ResponseWriter: w}
+	response := &whip.StatusRecorder{ResponseWriter: w}
 	s.router.Refuse(response, r, err)
-	s.host.Metrics.Joins.With(whip.JoinResult(response.status)).Inc()
+	s.host.Metrics.Joins.With(whip.JoinResult(response.Status)).Inc()
 	claims, _ := api.OptionalClaims(r.Context())
-	refusal := whip.Refusal{Kind: "audio", User: claims.User, Status: response.status, Why: err.Error()}
+	refusal := whip.Refusal{Kind: "audio", User: claims.User, Status: response.Status, Why: err.Error()}
 	if id.Valid() == nil {
 		refusal.Room = id
 	}
 	webserver.LogRefusal(s.router, s.host.Logger, r, refusal)
-}
-
-// statusRecorder remembers the status of a response.
-type statusRecorder struct {
-	http.ResponseWriter
-	status int
-}
-
-func (w *statusRecorder) WriteHeader(status int) {
-	w.status = status
-	w.ResponseWriter.WriteHeader(status)
 }

@@ -3,6 +3,7 @@ package whip
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"net/http"
 
 	"rotunda"
@@ -30,7 +31,7 @@ func notAllowed(w http.ResponseWriter, methods string) {
 }
 
 // problem answers with a problem document (RFC 9457).
-func problem(w http.ResponseWriter, status int, slug, detail string) {
+func problem(w http.ResponseWriter, status int, slug, detail string, nodes ...Node) {
 	because(w, detail)
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(status)
@@ -41,8 +42,12 @@ func problem(w http.ResponseWriter, status int, slug, detail string) {
 		Detail string `json:"detail"`
 		// Request is the request's id, which whoever is in front of this handler has given it.
 		Request string `json:"request,omitempty"`
-	}{"urn:rotunda:problem:" + slug, http.StatusText(status), status, detail, w.Header().Get("X-Request-Id")})
+		Edges   []Node `json:"edges,omitempty"`
+	}{"urn:rotunda:problem:" + slug, http.StatusText(status), status, detail, w.Header().Get("X-Request-Id"), nodes})
 }
+
+// JoinWaiting is the label of rotunda_joins_total for a listener who takes a position in line.
+const JoinWaiting = "waiting"
 
 // JoinResult is the label of rotunda_joins_total for an answer.
 func JoinResult(status int) string {
@@ -51,7 +56,9 @@ func JoinResult(status int) string {
 		return "ok"
 	case http.StatusUnauthorized:
 		return "unauthorized"
-	case http.StatusForbidden, http.StatusConflict, http.StatusGone, http.StatusTemporaryRedirect:
+	case http.StatusTemporaryRedirect:
+		return "referred"
+	case http.StatusForbidden, http.StatusConflict, http.StatusGone:
 		return "refused"
 	case http.StatusNotFound:
 		return "unknown_room"
@@ -63,13 +70,36 @@ func JoinResult(status int) string {
 	return "failed"
 }
 
+// StatusRecorder remembers the status of a response, for JoinResult.
+type StatusRecorder struct {
+	http.ResponseWriter
+	Status int
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (w *StatusRecorder) WriteHeader(status int) {
+	w.Status = status
+	w.ResponseWriter.WriteHeader(status)
+}
+
 // statusWriter remembers the status that was answered, to whom and why.
 type statusWriter struct {
 	http.ResponseWriter
-	status   int
-	user     rotunda.UserID // "": not known
-	why      string
-	repeated bool // see Waiting.Repeated
+	status int
+	user   rotunda.UserID // "": not known
+	why    string
+	err    error // the cause of a refusal, if it is known
+}
+
+// joinResult is like JoinResult, but tells a referral and a position in line from other answers with the status 503.
+func (w *statusWriter) joinResult() string {
+	if _, ok := errors.AsType[*Redirect](w.err); ok {
+		return JoinResult(http.StatusTemporaryRedirect)
+	}
+	if waiting, ok := errors.AsType[*Waiting](w.err); ok && waiting.Position > 0 {
+		return JoinWaiting
+	}
+	return JoinResult(w.status)
 }
 
 // because notes why w is about to say no.

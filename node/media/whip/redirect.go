@@ -10,12 +10,25 @@ import (
 	"rotunda/metrics"
 )
 
-// Redirect is an error of Open that sends the client to another node (RFC 9725 §4.5). Pages receive a 503 with the address in
+// Redirect is an error of Open that sends the client to another node (RFC 9725 §4.5). Pages receive a 503 with the nodes in
 // its body, because a browser follows a redirect to another origin without the token.
 type Redirect struct {
 	URL    string      // of the endpoint there
 	Why    error       // for people
 	Header http.Header // added to the redirect
+	Nodes  []Node      // for a page, best first
+	Waited bool        // the client has waited in line here, so a second redirect is no loop
+}
+
+// Node is an entry of the list "edges" in a problem.
+type Node struct {
+	URL  string `json:"url"`
+	Edge bool   `json:"edge,omitempty"`
+}
+
+// followed reports whether the client of a request is redirected, instead of getting a problem.
+func (r *Redirect) followed(by *http.Request) bool {
+	return by.Header.Get("Origin") == "" && (!MustStay(by) || r.Waited && !Pinned(by))
 }
 
 func (r *Redirect) Error() string { return fmt.Sprintf("%v; use %s instead", r.Why, r.URL) }
@@ -30,10 +43,13 @@ const sentOn = "sent-on"
 const Moved = "moved"
 
 // MustStay reports whether a request must be served or refused here: the client is pinned, or another node has already redirected it.
-func MustStay(r *http.Request) bool {
-	query := r.URL.Query()
-	return query.Has(sentOn) || IsSet(query, "pin")
-}
+func MustStay(r *http.Request) bool { return SentOn(r) || Pinned(r) }
+
+// SentOn reports whether another node has redirected a request.
+func SentOn(r *http.Request) bool { return r.URL.Query().Has(sentOn) }
+
+// Pinned reports whether a client refuses to use another node.
+func Pinned(r *http.Request) bool { return IsSet(r.URL.Query(), "pin") }
 
 // These are the parameters for Request.SaveData, Request.Wait and Request.Hold.
 const saveData, waitParameter, holdParameter = "save-data", "wait", "hold"

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// PositionHeader tells a listener their position among those who wait for a place on the node.
+// PositionHeader tells a listener their estimated position among all who wait for a place in the mesh.
 const PositionHeader = "Rotunda-Position"
 
 // Waiting is an error of Open that tells a listener to wait for a place on this node.

@@ -50,7 +50,9 @@ type Request struct {
 	SaveData  bool         // the listener asks for the low-bitrate rendition
 	Wait      bool         // the listener wants to connect before the room starts
 	Hold      bool         // the listener wants to connect now and join later; Open then returns a Held
-	Stays     bool         // the client must be served or refused at this node; see MustStay
+	Pinned    bool         // the client refuses to use another node
+	SentOn    bool         // another node has redirected the client
+	Nearer    bool         // the listener has a session at another node, and would only prefer this one
 	Browser   bool         // the request has an Origin header, so a Redirect is answered with 503
 	Address   string       // of the client; see Config.Address
 	OutOfTurn bool         // other listeners have waited longer for the free places; set by Config.Open
@@ -182,7 +184,7 @@ func (h *Server) Refuse(w http.ResponseWriter, r *http.Request, kind Kind, err e
 	counted := &statusWriter{ResponseWriter: w}
 	h.fail(counted, r, err)
 	if r.PathValue("session") == "" && !IsSet(r.URL.Query(), ProbeParameter) {
-		h.Metrics.Joins.With(JoinResult(counted.status)).Inc()
+		h.Metrics.Joins.With(counted.joinResult()).Inc()
 	}
 	h.refused(counted, r, kind)
 }
@@ -198,11 +200,12 @@ func (h *Server) Endpoint(w http.ResponseWriter, r *http.Request, kind Kind) {
 		w.WriteHeader(http.StatusNoContent)
 	case http.MethodPost:
 		counted := &statusWriter{ResponseWriter: w}
-		if h.open(counted, r, kind); counted.repeated {
+		h.open(counted, r, kind)
+		if waiting, ok := errors.AsType[*Waiting](counted.err); ok && waiting.Repeated {
 			return // a listener in line is counted and logged once
 		}
 		if counted.status != http.StatusCreated && !IsSet(r.URL.Query(), ProbeParameter) { // a session counts when it connects, or fails to
-			h.Metrics.Joins.With(JoinResult(counted.status)).Inc()
+			h.Metrics.Joins.With(counted.joinResult()).Inc()
 		}
 		h.refused(counted, r, kind)
 	case http.MethodOptions:
@@ -299,7 +302,8 @@ func (h *Server) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 		address = h.Address(r)
 	}
 	session, answer, err := h.Open(r.Context(), Request{
-		Address: address, Stays: MustStay(r), Browser: r.Header.Get("Origin") != "", Hold: kind == Play && IsSet(r.URL.Query(), holdParameter),
+		Address: address, Pinned: Pinned(r), SentOn: SentOn(r), Nearer: r.URL.Query().Get(Moved) == "nearer",
+		Browser: r.Header.Get("Origin") != "", Hold: kind == Play && IsSet(r.URL.Query(), holdParameter),
 		Kind: kind, Room: room, Claims: claims, Offer: offer, Pass: r.URL.Query().Get(passed), Muted: h.beginsMuted(r), SaveData: IsSet(r.URL.Query(), saveData),
 		Wait: kind == Play && IsSet(r.URL.Query(), waitParameter), Probe: IsSet(r.URL.Query(), ProbeParameter), Language: r.URL.Query().Get(LanguageParameter), Silent: func(why Silence) { w.Header().Set(mutedHeader, string(why)) },
 		Replaces: r.URL.Query().Get(ReplacesParameter), Named: func(name string) { w.Header().Set(SessionHeader, name) },
@@ -431,18 +435,18 @@ func (h *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	because(w, err.Error())
 	retry := retryAfter
 	if waiting, ok := errors.AsType[*Waiting](err); ok {
-		if s, ok := w.(*statusWriter); ok {
-			s.repeated = waiting.Repeated
-		}
 		if retry = waiting.Retry; waiting.Position > 0 {
 			w.Header().Set(PositionHeader, strconv.Itoa(waiting.Position))
 		}
 	}
+	if s, ok := w.(*statusWriter); ok {
+		s.err = err
+	}
 	var elsewhere *Redirect
 	switch {
-	case errors.As(err, &elsewhere) && (r.Header.Get("Origin") != "" || MustStay(r)):
+	case errors.As(err, &elsewhere) && !elsewhere.followed(r):
 		w.Header().Set("Retry-After", strconv.Itoa(int(retry/time.Second)))
-		problem(w, http.StatusServiceUnavailable, "elsewhere", err.Error())
+		problem(w, http.StatusServiceUnavailable, "elsewhere", err.Error(), elsewhere.Nodes...)
 	case errors.As(err, &elsewhere):
 		maps.Copy(w.Header(), elsewhere.Header)
 		w.Header().Set("Location", elsewhere.URL+"?"+onwards(r))

@@ -316,7 +316,7 @@ func TestPatch(t *testing.T) {
 
 func TestResultLabels(t *testing.T) {
 	for status, want := range map[int]string{
-		201: "ok", 401: "unauthorized", 403: "refused", 404: "unknown_room", 409: "refused", 307: "refused", 400: "bad_offer",
+		201: "ok", 401: "unauthorized", 403: "refused", 404: "unknown_room", 409: "refused", 307: "referred", 400: "bad_offer",
 		413: "bad_offer", 415: "bad_offer", 422: "bad_offer", 503: "busy", 429: "busy", 500: "failed", 0: "failed",
 	} {
 		if got := JoinResult(status); got != want {
