@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"net/url"
 	"slices"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"rotunda"
 	"rotunda/client/api"
 	"rotunda/client/rtc"
-	"rotunda/internal/wait"
 )
 
 const (
@@ -54,25 +52,4 @@ func openFirst[S any](ctx context.Context, c *api.Client, room rotunda.RoomID, p
 		}
 	}
 	return own(0)
-}
-
-// openInTurn opens a session. If a full node gives the client a position in its line, it retries there until a place is free.
-func openInTurn[S any](ctx context.Context, log *slog.Logger, a attempt, open func(context.Context, attempt) (S, error)) (S, error) {
-	for position := 0; ; {
-		session, err := open(ctx, a)
-		refusal, ok := errors.AsType[*rtc.HTTPError](err)
-		if !ok || refusal.Position <= 0 {
-			return session, err
-		}
-		if refusal.Position != position {
-			position = refusal.Position
-			log.Info("the node is full: waiting in line", "position", position)
-		}
-		if !wait.Sleep(ctx, withRetryAfter(time.Second, err)) {
-			return session, err
-		}
-		query := url.Values{"sent-on": {""}}
-		maps.Copy(query, a.query)
-		a.base, a.query = originOf(refusal.URL), query // the first node may have redirected the request
-	}
 }

@@ -106,7 +106,9 @@ const receivedMax = int(sink.BacklogMax / rotunda.FrameDuration)
 // listen receives the room's audio until ctx, the duration or the room ends. It returns the last node used.
 func (l *listener) listen(ctx context.Context, duration time.Duration, p Placement) (node string, err error) {
 	l.placement, l.updates, l.sessions = p, newUpdates(), 1
-	first, err := openFirst(ctx, l.Client, l.room, p.Pin, l.log, func(a attempt) (*playback, error) { return openInTurn(ctx, l.log, a, l.open) })
+	waits, entered := appear(ctx, l.Client, l.room)
+	first, err := openFirst(ctx, l.Client, l.room, p.Pin, l.log, func(a attempt) (*playback, error) { return openInTurn(ctx, l.log, a, l.open, waits) })
+	entered()
 	if err != nil {
 		return "", err
 	}

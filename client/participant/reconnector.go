@@ -72,6 +72,7 @@ type reconnector struct {
 	done     <-chan struct{}
 	reason   reason
 	target   string               // the nearer node, while reason is nearer
+	line     string               // the full node in whose line the client waits
 	bad      map[string]time.Time // nodes that failed since the last switchover, and when to retry them
 	opening  bool
 	checking bool
@@ -220,11 +221,13 @@ func (c *reconnector) open(ctx context.Context, now time.Time) {
 	c.opening = true
 	l, base, here := c.l, "", c.cur.at.Base
 	why, pinned := c.reason, l.route.pinned
-	switch why {
-	case moved:
-		base = l.route.base()
-	case nearer:
+	switch {
+	case why == nearer:
 		base = c.target
+	case c.line != "":
+		base = c.line
+	case why == moved:
+		base = l.route.base()
 	}
 	nodes := slices.DeleteFunc(l.route.candidates(l.edges), func(n liveness.Node) bool { return n.Base != here && now.Before(c.bad[n.Base]) })
 	again := c.reason == lost || c.tries > 0 // the node may have restarted and forgotten this session
@@ -256,8 +259,17 @@ func (c *reconnector) check(ctx context.Context) {
 
 // handleOpened processes the outcome of a connection attempt.
 func (c *reconnector) handleOpened(o opened, now time.Time) error {
-	c.opening = false
+	line, position := positionIn(o.err)
+	if position > 0 && c.line == "" {
+		c.l.log.Info("the node is full: waiting in line", "position", position)
+	}
+	c.opening, c.line = false, line
 	switch {
+	case position > 0: // the limit for an outage does not apply to waiting
+		if c.retryAt = now.Add(withRetryAfter(time.Second, o.err)); !c.lostAt.IsZero() {
+			c.lostAt = c.retryAt
+		}
+		return nil
 	case o.err == nil && c.reason == healthy: // the current session has recovered
 		c.leave(o.h)
 		return nil

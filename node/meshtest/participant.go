@@ -99,13 +99,23 @@ func (u *User) ListenWithFailover(id rotunda.RoomID) *FailoverListener {
 // ListenWith is like ListenWithFailover, with options. It sets o.At and o.Log.
 func (u *User) ListenWith(id rotunda.RoomID, o participant.ListenOptions) *FailoverListener {
 	u.mesh.t.Helper()
+	l := u.startListening(id, o)
+	u.mesh.Await(u.name+" listens", func() bool { return l.Logged("msg=listening") > 0 || HasEnded(l.done) })
+	return l
+}
+
+// StartListening is like ListenWithFailover, but does not wait until the client listens.
+func (u *User) StartListening(id rotunda.RoomID) *FailoverListener {
+	return u.startListening(id, participant.ListenOptions{})
+}
+
+func (u *User) startListening(id rotunda.RoomID, o participant.ListenOptions) *FailoverListener {
 	l := &FailoverListener{}
 	l.Participant = u.participate(func(ctx context.Context, log *slog.Logger) (err error) {
 		o.At, o.Log = u.target(id), log
 		l.summary, err = participant.Listen(ctx, o)
 		return err
 	})
-	u.mesh.Await(u.name+" listens", func() bool { return l.Logged("msg=listening") > 0 || HasEnded(l.done) })
 	return l
 }
 

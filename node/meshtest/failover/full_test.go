@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"rotunda/client/rtc"
 	"rotunda/node/meshtest"
@@ -45,6 +46,7 @@ func TestFull(t *testing.T) {
 		})
 
 		limit(0, 1)
+		time.Sleep(knownFull)
 		dee := m.Nth(1).Guest("Dee")
 		ctx, cancel := context.WithTimeout(t.Context(), meshtest.WaitMax)
 		defer cancel()
@@ -106,8 +108,8 @@ func TestWaitingForAPlace(t *testing.T) {
 
 		want(ada, http.StatusCreated, "")
 		want(cyd, http.StatusServiceUnavailable, "1")
-		if waiting, busy := m.Nth(0).Metric("rotunda_listeners_waiting"), m.Nth(0).Metric(`rotunda_joins_total{result="busy"}`); waiting != 2 || busy != 3 {
-			t.Errorf("%v listeners wait and %v joins count as busy, want 2 and 3", waiting, busy)
+		if waiting, began := m.Nth(0).Metric("rotunda_listeners_waiting"), m.Nth(0).Metric(`rotunda_joins_total{result="waiting"}`); waiting != 2 || began != 3 {
+			t.Errorf("%v listeners wait and %v joins count as waiting, want 2 and 3", waiting, began)
 		}
 	})
 }
