@@ -10,8 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"rotunda"
 	"rotunda/client/api"
 	"rotunda/client/rtc"
+	"rotunda/internal/wait"
 )
 
 // queuedMax is how many packets (two seconds) may wait for the detector. Further packets are dropped.
@@ -50,6 +52,20 @@ func checkPin(at api.Edge, endpoint string) error {
 	return nil
 }
 
+// invitationLag is the time that a node is given to learn of an invitation.
+const invitationLag = 250 * time.Millisecond
+
+// full reports whether a node has refused a session for lack of places.
+func full(err error) bool {
+	refusal, ok := errors.AsType[*rtc.HTTPError](err)
+	return ok && refusal.Status == http.StatusServiceUnavailable && strings.HasSuffix(refusal.Type, ":busy")
+}
+
+// inviteListener invites the probe's listener to the stage, because a full node admits invited users. The listener never accepts.
+func (p *Probe) inviteListener(ctx context.Context) error {
+	return p.room.host.Call(ctx, http.MethodPost, api.RoomPath(p.room.id, "/invitations"), map[string]rotunda.UserID{"user": p.listener.User}, nil)
+}
+
 // listenAt opens a WHEP session that is pinned to a node, and waits for the tone.
 func (p *Probe) listenAt(ctx context.Context, at api.Edge) Result {
 	r := Result{Region: at.Region, Node: at.Node}
@@ -57,13 +73,20 @@ func (p *Probe) listenAt(ctx context.Context, at api.Edge) Result {
 	defer cancel()
 	packets, requested := make(chan rtc.Received, queuedMax), time.Now() // never closed
 	whep := rtc.ClientConfig{URL: at.URL + api.RoomPath(p.room.id, "/whep?pin&probe"), Token: p.listener.Token(), Guard: p.listener.Guard}
-	player, err := rtc.DialPlayer(ctx, whep, func(packet rtc.Received) {
+	receive := func(packet rtc.Received) {
 		packet.Payload = bytes.Clone(packet.Payload)
 		select {
 		case packets <- packet:
 		default:
 		}
-	})
+	}
+	player, err := rtc.DialPlayer(ctx, whep, receive)
+	if full(err) && p.inviteListener(ctx) == nil {
+		for full(err) && wait.Sleep(ctx, invitationLag) {
+			requested = time.Now()
+			player, err = rtc.DialPlayer(ctx, whep, receive)
+		}
+	}
 	if err != nil {
 		// A node that is still waiting for the room may not have answered in time.
 		if r.Err = err; !errors.As(err, new(*rtc.HTTPError)) && !errors.As(err, new(*url.Error)) {
