@@ -37,7 +37,7 @@ var at = time.Date(2026, 11, 27, 2, 10, 11, 0, time.UTC)
 func member(id, region string, state rotunda.MemberState, listeners, speakers uint32, x float64) rotunda.Member {
 	return rotunda.Member{
 		ID: rotunda.NodeID(id), Region: rotunda.Region(region), State: state, Version: "1.2.0",
-		Load:       rotunda.Load{Listeners: listeners, Speakers: speakers, CPU: .12},
+		Load:       rotunda.Load{Listeners: listeners, Speakers: speakers, CPU: .12, Free: 5000 - listeners},
 		Coordinate: rotunda.Coordinate{Vec: [8]float64{x}, Error: .2},
 	}
 }

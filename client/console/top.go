@@ -31,6 +31,8 @@ type RegionRow struct {
 	Nodes     int            `json:"nodes"`
 	Up        int            `json:"up"` // nodes that are running, ready and connected to the mesh
 	Listeners int            `json:"listeners"`
+	Free      int            `json:"free"`    // places
+	Waiting   int            `json:"waiting"` // listeners in line
 	Speakers  int            `json:"speakers"`
 	CPU       float64        `json:"cpu"` // of the busiest node, 0 to 1
 	Homes     int            `json:"homes"`
@@ -43,6 +45,8 @@ type NodeRow struct {
 	Region    rotunda.Region      `json:"region"`
 	State     rotunda.MemberState `json:"state"`
 	Listeners int                 `json:"listeners"`
+	Free      int                 `json:"free"`    // places
+	Waiting   int                 `json:"waiting"` // listeners in line
 	Speakers  int                 `json:"speakers"`
 	CPU       float64             `json:"cpu"`
 	RTT       string              `json:"-"`
@@ -83,9 +87,10 @@ func Sum(at time.Time, node rotunda.NodeID, members []rotunda.Member, rooms []Ro
 		if m.State == rotunda.Left { // it was stopped on purpose
 			continue
 		}
+		places := health.PlacesOf(m)
 		n := &NodeRow{
 			Node: m.ID, Region: m.Region, State: m.State, Version: m.Version, Listeners: int(m.Load.Listeners), Speakers: int(m.Load.Speakers),
-			CPU: float64(m.Load.CPU), RTT: rtt(self, m), Silent: int(m.Health.Silent), Problem: Problem(m),
+			CPU: float64(m.Load.CPU), RTT: rtt(self, m), Silent: int(m.Health.Silent), Problem: Problem(m), Free: places.Free, Waiting: places.Waiting,
 		}
 		nodes[m.ID] = n
 		r := regions[m.Region]
@@ -93,7 +98,7 @@ func Sum(at time.Time, node rotunda.NodeID, members []rotunda.Member, rooms []Ro
 			r = &RegionRow{Region: m.Region}
 			regions[m.Region] = r
 		}
-		r.Nodes++
+		r.Nodes, r.Free, r.Waiting = r.Nodes+1, r.Free+n.Free, r.Waiting+n.Waiting
 		if m.State.Up() {
 			r.Silent, r.Listeners, r.Speakers, r.CPU = r.Silent+n.Silent, r.Listeners+n.Listeners, r.Speakers+n.Speakers, max(r.CPU, n.CPU)
 		}
@@ -171,12 +176,15 @@ func raise(to **float64, f float64) {
 
 // Render draws the mesh in at most height lines (0: as many as there are) of at most width columns.
 func (t Top) Render(width, height int) []string {
-	up, listeners, speakers := 0, 0, 0
+	up, listeners, speakers, waiting := 0, 0, 0, 0
 	for _, r := range t.Regions {
-		up, listeners, speakers = up+r.Up, listeners+r.Listeners, speakers+r.Speakers
+		up, listeners, speakers, waiting = up+r.Up, listeners+r.Listeners, speakers+r.Speakers, waiting+r.Waiting
 	}
 	head := fmt.Sprintf("%d of %s up, %s, %s, %s, %s", up, plural(len(t.Nodes), "node", "nodes"), plural(len(t.Regions), "region", "regions"),
 		plural(len(t.Rooms), "room", "rooms"), plural(listeners, "listener", "listeners"), plural(speakers, "speaker", "speakers"))
+	if waiting > 0 {
+		head += ", " + count(waiting) + " waiting"
+	}
 	seen := fmt.Sprintf("seen by %s at %s", orNone(t.Node), clock(t.At))
 	if t.Ready != "" {
 		seen += ", status: " + Printable(t.Ready)
@@ -231,15 +239,17 @@ func clip(block []string, n int) []string {
 }
 
 func (t Top) regionTable(width int) []string {
-	columns := []column{{name: "REGION"}, {name: "NODES", right: true}, {name: "LISTENERS", right: true}, {name: "SPEAKERS", right: true},
-		{name: "MAX CPU", right: true}, {name: "HOMES", right: true}}
+	columns := []column{{name: "REGION"}, {name: "NODES", right: true}, {name: "LISTENERS", right: true}, {name: "FREE", right: true},
+		{name: "WAITING", right: true}, {name: "SPEAKERS", right: true}, {name: "MAX CPU", right: true}, {name: "HOMES", right: true}}
 	var rows [][]string
 	for _, r := range t.Regions {
 		nodes := fmt.Sprint(r.Nodes)
 		if r.Up < r.Nodes {
 			nodes = fmt.Sprintf("%d of %d", r.Up, r.Nodes)
 		}
-		rows = append(rows, []string{string(r.Region), nodes, count(r.Listeners), count(r.Speakers), fmt.Sprintf("%.0f %%", 100*r.CPU), count(r.Homes)})
+		rows = append(rows, []string{
+			string(r.Region), nodes, count(r.Listeners), count(r.Free), count(r.Waiting), count(r.Speakers), fmt.Sprintf("%.0f %%", 100*r.CPU), count(r.Homes),
+		})
 	}
 	return table(width, columns, rows)
 }

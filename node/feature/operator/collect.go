@@ -15,6 +15,7 @@ import (
 	"rotunda/cascade"
 	"rotunda/control/api"
 	"rotunda/control/room"
+	"rotunda/internal/health"
 	"rotunda/internal/peercall"
 	"rotunda/internal/problem"
 	"rotunda/node/feature"
@@ -255,7 +256,8 @@ func (all *collected) describe(m rotunda.Member, homes int) overview.NodeOvervie
 		r := all.reports[m.ID]
 		n.Answer, n.NodeReport, n.Rooms = cmp.Or(all.answers[m.ID], overview.NotAsked), r.NodeReport, homes+len(r.Restricted)
 		n.Listeners, n.Speakers, n.CPU = int(m.Load.Listeners), int(m.Load.Speakers), float64(m.Load.CPU)
-		n.Load = float64(m.Load.Utilization)
+		places := health.PlacesOf(m)
+		n.Load, n.Free, n.Waiting = float64(m.Load.Utilization), places.Free, places.Waiting
 		n.NotReady, n.Isolated, n.NoLog, n.Silent = m.Health.NotReady, m.Health.Isolated, m.Health.NoLog, int(m.Health.Silent)
 	}
 	n.Links, n.Certificates, n.Warnings = nonNil(n.Links), nonNil(n.Certificates), nonNil(n.Warnings)

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 
 	"rotunda/client/console"
 	"rotunda/cmd/rotunda/internal/cli"
+	"rotunda/internal/english"
 	"rotunda/internal/problem"
 	"rotunda/node/admin"
 	"rotunda/node/feature/operator"
@@ -24,9 +26,9 @@ const healthWithin = 3 * time.Second
 
 func newHealth(t *cli.Terminal) *cobra.Command {
 	var addr string
-	var ready, all bool
+	var ready, all, places bool
 	c := &cobra.Command{
-		Use:   "health [--ready | --dependencies]",
+		Use:   "health [--ready | --dependencies | --places]",
 		Short: "Check a node's liveness or readiness",
 		Long: `Check that a node runs and that its media path is not stalled. With --ready, check that it accepts new
 clients, which it does not while it starts or drains. Use the first form for liveness probes and the second
@@ -38,6 +40,7 @@ for readiness probes and load balancers. The command needs no shell, so it works
 A node whose joins, mutes or audio are failing prints "unhealthy". That fails only the readiness check,
 and only if another node is healthy or no client has been able to reach its media port.
 A node whose link to another one loses audio prints "degraded", and passes.
+While listeners wait for a place anywhere in the mesh, the check prints "full" and each region's places, and passes.
 A failing outside service, such as a bucket, is printed with its likely cause but does not fail the check.
 The exit status is 0 if the check passes. Otherwise it is 1 and the reason is printed.`,
 		Args: cobra.NoArgs,
@@ -45,6 +48,10 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 			ctx, cancel := context.WithTimeout(c.Context(), healthWithin)
 			defer cancel()
 			said, err := checkHealth(ctx, addr, ready)
+			waiting := 0
+			for _, p := range said.Places {
+				waiting += p.Waiting
+			}
 			switch {
 			case err != nil:
 				return err
@@ -52,10 +59,17 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 				fmt.Fprintln(t.Out, "unhealthy: "+said.Degraded)
 			case said.LosingAudio:
 				fmt.Fprintln(t.Out, "degraded: "+said.Degraded)
+			case waiting > 0:
+				fmt.Fprintln(t.Out, "full: "+cmp.Or(said.Degraded, english.Count(waiting, "listener")+" in line at other nodes"))
 			case said.Degraded != "":
 				fmt.Fprintln(t.Out, "good, but "+said.Degraded)
 			default:
 				fmt.Fprintln(t.Out, "good")
+			}
+			for _, p := range said.Places {
+				if places || waiting > 0 {
+					fmt.Fprintln(t.Out, p)
+				}
 			}
 			for _, s := range said.Dependencies {
 				if all && !s.Failing() { // the first line has the failing ones
@@ -68,7 +82,9 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 	c.Flags().StringVar(&addr, "admin", cli.AdminDefault, "admin address of the node")
 	c.Flags().BoolVar(&ready, "ready", false, "check readiness instead of liveness")
 	c.Flags().BoolVar(&all, "dependencies", false, "also print the last success and the last error of each outside service")
+	c.Flags().BoolVar(&places, "places", false, "also print the used, free and awaited places of each region")
 	c.MarkFlagsMutuallyExclusive("ready", "dependencies")
+	c.MarkFlagsMutuallyExclusive("ready", "places")
 	return c
 }
 

@@ -12,6 +12,7 @@ import (
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/control/room"
 	"rotunda/internal/english"
+	"rotunda/internal/health"
 	"rotunda/internal/problem"
 	"rotunda/node/admin"
 )
@@ -61,12 +62,14 @@ type reportedMember struct {
 }
 
 func printMembers(t *cli.Terminal, members []reportedMember, reports console.Reports) error {
-	rows := [][]string{{"NODE", "REGION", "STATE", "URL", "LISTENERS", "SPEAKERS", "LOAD", "VERSION", "ROLE", "PROBLEM"}}
+	rows := [][]string{{"NODE", "REGION", "STATE", "URL", "LISTENERS", "SPEAKERS", "LOAD", "VERSION", "ROLE", "FREE", "WAITING", "PROBLEM"}}
 	var unknown []rotunda.NodeID
 	for _, m := range members {
+		places := health.PlacesOf(m.Member)
 		rows = append(rows, []string{
 			string(m.ID), string(m.Region), string(m.State), m.Addresses.HTTP, fmt.Sprint(m.Load.Listeners), fmt.Sprint(m.Load.Speakers),
-			fmt.Sprintf("%.0f %%", m.Load.Utilization*100), m.Version, cli.RoleName(m.Edge), cmp.Or(console.Problem(m.Member), reports.Kinds(m.ID)),
+			fmt.Sprintf("%.0f %%", m.Load.Utilization*100), m.Version, cli.RoleName(m.Edge), fmt.Sprint(places.Free), fmt.Sprint(places.Waiting),
+			cmp.Or(console.Problem(m.Member), reports.Kinds(m.ID)),
 		})
 		if m.State.Up() && m.Problems == nil {
 			unknown = append(unknown, m.ID)

@@ -54,6 +54,8 @@ type NodeOverview struct {
 	URL          string              `json:"url" example:"https://fra-1.example.org" doc:"The node's base URL."`
 	Version      string              `json:"version" example:"1.4.0" doc:"The node's version."`
 	Listeners    int                 `json:"listeners" example:"120" doc:"The number of sessions that receive audio."`
+	Free         int                 `json:"free,omitempty" example:"880" doc:"The number of places for new WebRTC listeners."`
+	Waiting      int                 `json:"waiting,omitempty" doc:"The number of listeners who wait in line for a place."`
 	Speakers     int                 `json:"speakers" example:"3" doc:"The number of sessions that send audio."`
 	CPU          float64             `json:"cpu" example:"0.12" doc:"The share of the node's CPU quota in use, from 0 to 1."`
 	Load         float64             `json:"load" example:"0.4" doc:"The used share of the node's scarcest resource, from 0 to 1."`
@@ -88,7 +90,7 @@ type NodeReport struct {
 // NodeJoins counts the attempts to listen or speak at a node.
 type NodeJoins struct {
 	Attempted   int64     `json:"attempted" example:"204" doc:"The requests for a media session, except for invalid and unauthorized ones."`
-	Failed      int64     `json:"failed" example:"1" doc:"Those that found the node full, failed, or received no audio."`
+	Failed      int64     `json:"failed" example:"1" doc:"Those that failed or received no audio. Referrals and waits in line do not count."`
 	LastFailure time.Time `json:"lastFailure,omitzero" doc:"When the last one failed, to within 30 s."`
 }
 

@@ -113,7 +113,11 @@ func (m *MeshOverview) availabilityProblems() (problems []MeshProblem) {
 		const effect = "cannot write to the control log, so users there cannot open rooms or join the stage."
 		problems = append(problems, g.problem(Critical, "node-without-log", effect, effect))
 	}
-	for _, g := range up(func(n NodeOverview) bool { return n.Load >= loadWarning }) {
+	for _, g := range up(func(n NodeOverview) bool { return n.Waiting > 0 }) {
+		const effect = "no free place, and listeners wait in line. Add an edge."
+		problems = append(problems, g.problem(Critical, "full", "has "+effect, "have "+effect))
+	}
+	for _, g := range up(func(n NodeOverview) bool { return n.Load >= loadWarning && n.Waiting == 0 }) {
 		effect := fmt.Sprintf("more than %.0f %% of the CPU, bandwidth, memory or places. Add a node to the region.", 100*loadWarning)
 		problems = append(problems, g.problem(Warning, "overloaded", "uses "+effect, "use "+effect))
 	}
@@ -207,6 +211,8 @@ func (p MeshProblem) covers(node rotunda.NodeID, kind problem.Kind) bool {
 		return kind == problem.LinkDown
 	case "certificate-expired", "certificate-expiring":
 		return kind == problem.Certificate && named
+	case "full":
+		return kind == problem.Full && named
 	case "webhook-failing":
 		return kind == problem.Webhook
 	}
