@@ -112,6 +112,10 @@ networkPolicy:
 
 monitoring:
   serviceMonitor: false # serviceMonitor and rules need the prometheus-operator CRDs
+  # job is the Prometheus job, which identifies the mesh. It must be the same in all releases of a mesh, and differ between meshes.
+  # The default is NAMESPACE/LABEL, where LABEL is config.gossip.label.
+  job: ""
+  # The rules and the dashboards cover all meshes, so enable them in only one release for each Prometheus.
   rules: false
   dashboards: false # creates a ConfigMap for Grafana's dashboard sidecar
   labels: {} # added to all three resources, for label selectors

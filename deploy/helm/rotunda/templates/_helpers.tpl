@@ -21,6 +21,11 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- dig "gossip" "label" "" .Values.config | toString | sha256sum | trunc 8 }}
 {{- end }}
 
+{{/* The Prometheus job of the mesh. The namespace separates meshes that have kept the default gossip.label. */}}
+{{- define "rotunda.job" -}}
+{{- .Values.monitoring.job | default (printf "%s/%s" .Release.Namespace (dig "gossip" "label" "" .Values.config | toString)) }}
+{{- end }}
+
 {{/* The configuration file: the chart's defaults merged with .Values.config. Per-pod settings come from environment variables. */}}
 {{- define "rotunda.config" -}}
 {{- $config := dict "region" .Values.region "admin" (dict "metrics_listen" ":9091")

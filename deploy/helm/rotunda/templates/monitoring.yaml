@@ -7,7 +7,6 @@ metadata:
     {{- include "rotunda.labels" . | nindent 4 }}
     {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
-  jobLabel: app.kubernetes.io/name
   selector:
     matchLabels:
       {{- include "rotunda.selector" . | nindent 6 }}
@@ -16,6 +15,11 @@ spec:
     - port: metrics
       path: /metrics
       interval: {{ .Values.monitoring.interval }}
+      # The rules and dashboards treat each job as one mesh, so all releases of a mesh need the same job, and no others may have it.
+      relabelings:
+        - action: replace
+          targetLabel: job
+          replacement: {{ include "rotunda.job" . | replace "$" "$$" | quote }}
 {{- end }}
 {{- if .Values.monitoring.rules }}
 ---
