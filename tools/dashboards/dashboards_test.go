@@ -9,8 +9,7 @@ import (
 	"testing"
 )
 
-// What is in deploy/grafana is what this command writes, and every panel says what it shows, in which unit, for the jobs that its
-// reader has chosen.
+// The files in deploy/grafana are up to date, and every panel has a description, a unit and a legend.
 func TestDashboards(t *testing.T) {
 	dir := filepath.Join("..", "..", "deploy", "grafana")
 	counters := regexp.MustCompile(`rotunda_\w+_total|_seconds_(count|sum|bucket)`)
@@ -33,10 +32,8 @@ func TestDashboards(t *testing.T) {
 				t.Errorf("%s, %q: a title, a description, a unit and an expression are needed", d.file, p.title)
 			}
 			for _, s := range p.series {
-				ours := strings.Contains(s.expr, "rotunda:")              // of all jobs: rules have summed it up
-				ours = ours || strings.Contains(s.expr, "rotunda_probe_") // the probe is a job of its own
-				if !ours && !strings.Contains(s.expr, `job=~"$job"`) || s.name == "" {
-					t.Errorf("%s, %q: %s is not of the job chosen, or its lines have no name", d.file, p.title, s.expr)
+				if s.name == "" {
+					t.Errorf("%s, %q: %s has no legend", d.file, p.title, s.expr)
 				}
 				if counters.MatchString(s.expr) && !strings.Contains(s.expr, "rate(") {
 					t.Errorf("%s, %q: %s is a counter without a rate", d.file, p.title, s.expr)

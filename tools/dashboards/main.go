@@ -2,7 +2,7 @@
 // there is not what it would write.
 //
 // The invariant: a panel has a title, a description, a unit and one expression or more over the series of package metrics; every
-// dashboard lets its reader choose the data source, and nothing on it is named by room, person or address.
+// dashboard shows one mesh, which is a Prometheus job, from the chosen data source. Nothing on it is named by room, user or address.
 package main
 
 import (
@@ -60,12 +60,12 @@ type object = map[string]any
 func (d dashboard) json() ([]byte, error) {
 	variables := []object{
 		{"name": "source", "label": "Data source", "type": "datasource", "query": "prometheus"},
-		{"name": "job", "label": "Job", "type": "query", "datasource": source(), "query": "label_values(rotunda_build_info, job)", "refresh": 2,
-			"multi": true, "includeAll": true, "current": object{"text": "All", "value": "$__all"}},
+		{"name": "job", "label": "Mesh", "type": "query", "datasource": source(), "query": "label_values(rotunda_build_info, job)", "refresh": 2,
+			"multi": false, "includeAll": false},
 	}
 	if d.by != "" {
 		variables = append(variables, object{"name": d.by, "label": d.by, "type": "query", "datasource": source(),
-			"query": fmt.Sprintf(`label_values(%s{job=~"$job"}, %s)`, d.from, d.by), "refresh": 2, "multi": true, "includeAll": true,
+			"query": fmt.Sprintf(`label_values(%s{job="$job"}, %s)`, d.from, d.by), "refresh": 2, "multi": true, "includeAll": true,
 			"current": object{"text": "All", "value": "$__all"}})
 	}
 	const width, height = 12, 8

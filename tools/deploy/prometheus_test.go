@@ -121,7 +121,8 @@ func TestEveryAlertHasItsSeries(t *testing.T) {
 // The promtool tests cover every alert both firing and not firing.
 func TestEveryAlertFires(t *testing.T) {
 	fires, silent := []string{}, []string{}
-	for _, test := range append(readRules(t, "rules_test.yml").Tests, readRules(t, "rules_days_test.yml").Tests...) {
+	tests := slices.Concat(readRules(t, "rules_test.yml").Tests, readRules(t, "rules_days_test.yml").Tests, readRules(t, "rules_capacity_test.yml").Tests)
+	for _, test := range tests {
 		for _, a := range test.Alerts {
 			if len(a.Expect) > 0 {
 				fires = append(fires, a.Name)

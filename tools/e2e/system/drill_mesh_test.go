@@ -170,7 +170,7 @@ type prometheus struct{ name, url string }
 func (m *drillMesh) startPrometheus(at *drillNode) prometheus {
 	name, address, source, extra := "outside", fmt.Sprintf("10.%d.1.1:9095", m.subnet), m.nodes[0].public, fmt.Sprintf(`    relabel_configs:
       - {source_labels: [__address__], regex: '10\.77\.0\.(\d+):9091', target_label: __address__, replacement: '10.%d.${1}.2:9091'}
-  - job_name: probe
+  - job_name: rotunda-probe
     static_configs: [{targets: ['%s']}]
 `, m.subnet, m.probe)
 	if at != nil {
