@@ -75,7 +75,8 @@ func (n *Node) localBackups(log env.Log) *backup.Local {
 	}
 	return &backup.Local{
 		Describe: n.describeBackup, Build: n.opts.Build.ID(), Log: stored, Cores: n.permanentCores, KeysChanged: n.shared.KeysChanged,
-		Disks: n.env.Disks, Logger: n.logger, Report: func(problems []string) { n.localBackupWarnings.Store(&problems) },
+		HasRooms: func() bool { count := n.logState().Rooms; return count == nil || count() > 0 },
+		Disks:    n.env.Disks, Logger: n.logger, Report: func(problems []string) { n.localBackupWarnings.Store(&problems) },
 	}
 }
 

@@ -39,6 +39,7 @@ type Local struct {
 	Describe    func() About
 	Build       string // identifies this binary
 	Log         Log
+	HasRooms    func() bool      // reports whether the log lists a room now
 	Cores       func() int       // the number of nodes that keep such backups
 	KeysChanged func() time.Time // see Schedule.KeysChanged
 	Disks       disk.Disks
@@ -52,6 +53,8 @@ type Local struct {
 type source struct {
 	Build string `json:"build"`
 	Log   string `json:"log"`
+	// Unused is set if the log has never had a room, like that of a node which is about to join another log.
+	Unused bool `json:"unused,omitempty"`
 }
 
 func (l *Local) dir() directory { return directory{path: filepath.Join(l.Describe().Data, localDir)} }
@@ -118,7 +121,7 @@ func logVersion(ctx context.Context, log Log) (int64, error) {
 // mark renames the newest backup if it is the last one of another log or build, so that it is kept longer.
 func (l *Local) mark(ctx context.Context, h history) (_ history, err error) {
 	var last source
-	file, now := filepath.Join(l.dir().path, sourceFile), source{l.Build, l.Log.ID()}
+	file, now := filepath.Join(l.dir().path, sourceFile), source{Build: l.Build, Log: l.Log.ID()}
 	text, _ := os.ReadFile(file)
 	_ = json.Unmarshal(text, &last) // an unknown source counts as an earlier build
 	replaced, restored := last.Log != "" && last.Log != now.Log, false
@@ -129,11 +132,12 @@ func (l *Local) mark(ctx context.Context, h history) (_ history, err error) {
 			return h, err
 		}
 	}
+	now.Unused = (len(h) == 0 || replaced && !restored || !replaced && last.Unused) && !l.HasRooms()
 	for i, b := range h {
 		switch newest := i == 0 && b.kind == regular; {
 		case b.kind == lostLog && restored:
 			h[i], err = l.rename(b, regular)
-		case newest && replaced && !restored:
+		case newest && replaced && !restored && !last.Unused:
 			h[i], err = l.rename(b, lostLog)
 		case newest && last.Build != now.Build:
 			h[i], err = l.rename(b, beforeUpgrade)

@@ -44,6 +44,7 @@ type machine struct {
 	data        string
 	free, total int64
 	problems    []string
+	noRooms     bool
 }
 
 func (m *machine) TryWrite(string) error            { return nil }
@@ -53,7 +54,7 @@ func (m *machine) local(build string, log Log) *Local {
 	return &Local{
 		Describe: func() About { return Describe(config.Config{ID: "a", Data: m.data}, "", build, time.Now()) }, Build: build, Log: log,
 		Cores: func() int { return 1000 }, KeysChanged: func() time.Time { return time.Time{} }, Disks: m, // so many nodes pause for pauseMax
-		Report: func(problems []string) { m.problems = problems }, Logger: slog.New(slog.DiscardHandler),
+		Report: func(problems []string) { m.problems = problems }, Logger: slog.New(slog.DiscardHandler), HasRooms: func() bool { return !m.noRooms },
 	}
 }
 
@@ -103,6 +104,18 @@ func TestLocalBackups(t *testing.T) {
 		m.run(m.local("2", log), time.Hour, "", "25T00", "25T07")
 		m.free = 10_000
 		m.run(m.local("2", log), time.Hour, "nearly full", "25T07")
+	})
+}
+
+func TestOnlyALogThatHasHadRoomsCountsAsLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &machine{t: t, data: t.TempDir(), free: 1 << 40, total: 1 << 40, noRooms: true}
+		m.run(m.local("1", &testLog{id: "own"}), time.Hour, "", "1T00")
+		m.noRooms = false
+		m.run(m.local("1", &testLog{id: "joined"}), time.Hour, "", "1T00", "1T01")
+		m.noRooms = true // they are archived
+		m.run(m.local("1", &testLog{id: "joined"}), time.Hour, "", "1T00", "1T02")
+		m.run(m.local("1", &testLog{id: "empty"}), time.Hour, "rotunda restore", "1T00", "1T02.lost-log", "1T03")
 	})
 }
 
