@@ -59,7 +59,7 @@ const (
 	// listenersMaxDefault and speakersMaxDefault are the default limits on receiving and sending sessions. Each session
 	// takes 25 KiB.
 	listenersMaxDefault, speakersMaxDefault = 20_000, 4000
-	// ShowReserve is how many receiving sessions of those who run a show may exceed a limit on listeners.
+	// ShowReserve is the number of receiving sessions beyond a limit on listeners. They are for users who run a show.
 	ShowReserve = 256
 	// pendingMax limits the sessions that have not finished their handshake.
 	pendingMax = 2048

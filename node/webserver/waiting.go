@@ -30,7 +30,7 @@ func (p pool) free(l rotunda.Load) uint32 {
 	return l.Free
 }
 
-// vacanciesFor is how long the lines use one reading of gossip, so that a refusal does not cost a copy of all members.
+// vacanciesFor is the lifetime of the cached vacancies. Without the cache, each refusal would copy all members.
 const vacanciesFor = 250 * time.Millisecond
 
 // Lines holds the listeners who wait for a place on this node. It is safe for concurrent use.
@@ -139,7 +139,7 @@ func (l *Lines) publish(now time.Time) (webRTC, players int) {
 
 // LineReport describes the listeners who wait at a node.
 type LineReport struct {
-	WebRTC, Players int // who waits for a place of limits.listeners and of limits.players
+	WebRTC, Players int // the lengths of the two lines
 	ByRoom          map[rotunda.RoomID]waitlist.Waits
 }
 

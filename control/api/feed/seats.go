@@ -16,7 +16,7 @@ import (
 // normally ends itself sooner, once it has sent that change.
 const lastEventGrace = 250 * time.Millisecond
 
-// showReserve is how many streams of those who run a show may exceed the limits of the node and of an address.
+// showReserve is the number of streams beyond the limits of the node and of an address. They are for users who run a show.
 const showReserve = 1024
 
 // ErrTooManyStreams means that an address or a user has reached its limit of open streams.

@@ -20,7 +20,7 @@ import (
 // onePlace gives each node one place for WebRTC and one for players.
 var onePlace = meshtest.Options{Configure: func(c *config.Config) { c.Limits.Listeners, c.Limits.Players = 1, 1 }}
 
-// knownFull is how long the other nodes take to learn that a node is full.
+// knownFull is the time in which gossip reports a full node to the others.
 const knownFull = 5 * time.Second
 
 func TestTheCommandLineListenerWaitsInLine(t *testing.T) {
@@ -80,7 +80,7 @@ func TestANewEdgeShortensEveryLine(t *testing.T) {
 			listeners = append(listeners, l)
 			time.Sleep(knownFull)
 			if l.Logged(fmt.Sprint("position=", i+1)) != 1 {
-				t.Errorf("listener %d was told another position", i+1)
+				t.Errorf("listener %d has logged another position", i+1)
 			}
 		}
 		if load := m.Nth(0).Metric("rotunda_load_ratio"); load != 1+waiting/2 {
