@@ -70,13 +70,19 @@ func namesBehind(absolute string, domains []string) []string {
 	return names
 }
 
-// resolvConf is the resolver's configuration file. Tests replace it.
-var resolvConf = "/etc/resolv.conf"
+// readResolvConf reads the resolver's configuration file. Tests replace it while lookups may run.
+var readResolvConf atomic.Pointer[func() []byte]
+
+func init() {
+	readResolvConf.Store(new(func() []byte {
+		conf, _ := os.ReadFile("/etc/resolv.conf") // it may be missing
+		return conf
+	}))
+}
 
 // searchDomains returns the domains that Go's resolver appends, in lower case and without a final dot.
 func searchDomains() (domains []string) {
-	conf, _ := os.ReadFile(resolvConf) // it may be missing
-	for line := range strings.Lines(string(conf)) {
+	for line := range strings.Lines(string((*readResolvConf.Load())())) {
 		if f := strings.Fields(line); len(f) > 1 && (f[0] == "search" || f[0] == "domain") {
 			domains = f[1:] // the last line wins
 		}
