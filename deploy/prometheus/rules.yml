@@ -352,9 +352,9 @@ groups:
         annotations:
           summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} has no recent backup"
           runbook: docs/runbooks/RotundaBackupOld.md
-      # One ticket for each kind, because many problems affect all nodes at once.
+      # One ticket for each kind, because many problems affect all nodes at once. A full node pages through RotundaListenersWaiting.
       - alert: RotundaProblem
-        expr: count by (job, kind) (max by (job, instance, kind) (max_over_time(rotunda_problems{kind!="one_machine"}[1m])) > 0)
+        expr: count by (job, kind) (max by (job, instance, kind) (max_over_time(rotunda_problems{kind!~"one_machine|full"}[1m])) > 0)
         for: 10m
         labels: {severity: ticket}
         annotations:

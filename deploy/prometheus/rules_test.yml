@@ -642,7 +642,7 @@ tests:
       - expr: count by (alertname) (ALERTS{severity="page", alertname!="RotundaNoMetrics"})
         eval_time: 7m
         exp_samples: [{labels: '{alertname="RotundaCoreDown"}', value: 1}]
-  # Two nodes refuse a setting, a link is down except in one scrape, and a clock is wrong for only five minutes.
+  # Two nodes refuse a setting, a link is down except in one scrape, and a clock is wrong for only five minutes. A full node has its own alert.
   - name: nodes list problems
     interval: 30s
     input_series:
@@ -651,6 +651,7 @@ tests:
       - {series: 'rotunda_problems{instance="c",kind="settings"}', values: '0x43'}
       - {series: 'rotunda_problems{instance="c",kind="link_down"}', values: '0x1 1x9 0 1x19 0x10'}
       - {series: 'rotunda_problems{instance="c",kind="clock"}', values: '0x1 1x10 0x30'}
+      - {series: 'rotunda_problems{instance="c",kind="full"}', values: '1x43'}
     alert_rule_test:
       - {eval_time: 10m, alertname: RotundaProblem}
       - eval_time: 12m
