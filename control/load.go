@@ -138,7 +138,7 @@ func (fs *followers) load(ctx context.Context, f *follower) error {
 		case o.tail.At.Seq == 0:
 			return fmt.Errorf("room %s: %w", f.id, ErrUnknownRoom)
 		case o.peer != "":
-			fs.cfg.Logger.Info("control log unavailable; loaded the room from a peer", "room", f.id, "node", o.peer, "seq", o.tail.At.Seq)
+			fs.cfg.Logger.Info("control log unavailable; loaded the room from a peer", "room", f.id, "peer", o.peer, "seq", o.tail.At.Seq)
 		}
 		f.jump(o)
 		return nil

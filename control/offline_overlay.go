@@ -86,7 +86,7 @@ func (o *overlays) restore(name string, data []byte) (outbox.Seal, error) {
 	if !o.add(f, true) {
 		return nil, errTooManyPending
 	}
-	o.c.cfg.Logger.Info("restored a pending offline decision", "room", f.Room, "node", f.Node)
+	o.c.cfg.Logger.Info("restored a pending offline decision", "room", f.Room, "peer", f.Node)
 	return o.sealer(f), nil
 }
 

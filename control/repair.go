@@ -31,7 +31,7 @@ func (fs *followers) handleBroken(ctx context.Context, f *follower, found error)
 	if !s.Erased.At.IsZero() {
 		return found // the copy of an erased room is never written back
 	}
-	fs.cfg.Logger.Error("room's log is broken: keeping the last state", "room", f.id, "seq", at.Seq, "hash", at.Hash, "error", found)
+	fs.cfg.Logger.Error("room's log is broken: keeping the last state", "room", f.id, "seq", at.Seq, "hash", at.Hash.String(), "error", found)
 	_, err := fs.c.repair(ctx, f.id, f.repair)
 	return err
 }

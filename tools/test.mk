@@ -139,7 +139,7 @@ test-main-path: prepare
 # Go's test cache does not track files outside the tools module, so these tests always run.
 test-tools: packages
 	cd deploy/prometheus && promtool check rules rules.yml && ls rules*_test.yml | $(ROOMY) xargs -n 1 -P 2 promtool test rules
-	cd tools && $(ROOMY) $(GO) test -vet=off -count=1 ./dashboards ./systems
+	cd tools && $(ROOMY) $(GO) test -vet=off -count=1 ./dashboards ./logfields ./systems
 
 ifdef ROTUNDA_THOROUGH
 test-race:

@@ -175,7 +175,7 @@ func (g *Gossip) alive(n *memberlist.Node) error {
 	if r.member.Capability < g.capabilityMin {
 		g.oldPeers.Do(func() {
 			g.log.Error("refusing a node that is older than release "+rotunda.ReleaseMin+": upgrade every node to that release first, or stop them all",
-				"id", r.member.ID, "version", r.member.Version, "address", address)
+				"id", r.member.ID, "release", r.member.Version, "address", address)
 		})
 		return errTooOld
 	}

@@ -56,7 +56,7 @@ func (g *Gossip) overtake(raw []byte, hellos []hello) {
 	if !own {
 		return
 	}
-	g.log.Info("another node has a gossip record of this node with a later time, so this node announces itself again", "time", time.UnixMilli(r.signed).UTC())
+	g.log.Info("another node has a gossip record of this node with a later time, so this node announces itself again", "signed", time.UnixMilli(r.signed).UTC())
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	s := &g.schedule

@@ -327,7 +327,7 @@ func (r *run) beside(ctx context.Context) error {
 	res.RawPerPacket = figure(perPacket)
 	if before := float64(res.Packets) / res.Seconds; float64(packets) < keptUp*before*took {
 		r.cfg.Logger.Warn("cannot compare with the plain loop: the packet rate fell while it ran, because the audio paused or this process is overloaded",
-			"packets/s", int(float64(packets)/took), "before", int(before))
+			"packets_per_second", int(float64(packets)/took), "before", int(before))
 		return nil
 	}
 	if used > 0 && packets > 0 && perPacket > 0 {

@@ -43,7 +43,7 @@ func (a *Router) Audit(ctx context.Context, e audit.Entry) {
 		e.Via, e.By, e.ByName, e.Token = audit.ViaAPI, c.User, c.Name, c.ID
 	}
 	if !c.Operator {
-		a.cfg.Logger.Info("for the room: "+e.Action, auditAttrs(e)...)
+		withEntry(a.cfg.Logger, e).Info("for the room: " + e.Action)
 		return
 	}
 	Record(ctx, a.cfg.Audit, a.cfg.Logger, e)
@@ -51,8 +51,8 @@ func (a *Router) Audit(ctx context.Context, e audit.Entry) {
 
 // Record writes an operator's action to the node's log and, unless log is nil, to the audit log.
 func Record(ctx context.Context, log *audit.Log, logger *slog.Logger, e audit.Entry) {
-	attrs := auditAttrs(e)
-	logger.Info("operator: "+e.Action, attrs...)
+	logger = withEntry(logger, e)
+	logger.Info("operator: " + e.Action)
 	if e.Room.Fenced() { // the audit log is stored in every region
 		e.Detail, e.User, e.UserName = "", "", ""
 	}
@@ -60,20 +60,22 @@ func Record(ctx context.Context, log *audit.Log, logger *slog.Logger, e audit.En
 		return
 	}
 	if err := log.Record(ctx, e); err != nil {
-		logger.Error("failed to save an operator's action in the audit log", append(attrs, "action", e.Action, "error", err)...)
+		logger.Error("failed to save an operator's action in the audit log", "action", e.Action, "error", err)
 	}
 }
 
-func auditAttrs(e audit.Entry) (attrs []any) {
-	for _, attr := range [][2]string{
-		{"by", string(e.By)}, {"token", e.Token}, {"via", e.Via}, {"address", e.Address}, {"request", e.Request},
-		{"room", string(e.Room)}, {"user", string(e.User)}, {"target", e.Target},
-	} {
-		if attr[1] != "" {
-			attrs = append(attrs, attr[0], attr[1])
-		}
+// withEntry returns a logger whose lines name the actor and the target of e.
+func withEntry(logger *slog.Logger, e audit.Entry) *slog.Logger {
+	return logger.With(optionalField("by", e.By), optionalField("token", e.Token), optionalField("via", e.Via), optionalField("address", e.Address),
+		optionalField("request", e.Request), optionalField("room", e.Room), optionalField("user", e.User), optionalField("target", e.Target))
+}
+
+// optionalField returns a log field that is omitted if its value is empty.
+func optionalField[S ~string](name string, value S) slog.Attr {
+	if value == "" {
+		return slog.Attr{}
 	}
-	return attrs
+	return slog.String(name, string(value))
 }
 
 // CommandEntry returns the audit entry for a room command.

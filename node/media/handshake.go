@@ -277,7 +277,7 @@ func (n *Session) proved() {
 func (n *Session) shake(h *handshake) {
 	defer func() {
 		if p := recover(); p != nil {
-			n.server.logger.Error("panic in a handshake", "session", n.id, "panic", p)
+			n.server.logger.Error("panic in a handshake", "session", n.id, "panic", fmt.Sprint(p))
 			n.Close()
 		}
 	}()

@@ -3,6 +3,7 @@ package media
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -191,7 +192,7 @@ func (m *microphone) switchSource(now time.Time, ssrc uint32, b []byte, head int
 // closeOnPanic is deferred so that a packet that causes a panic ends only its own session.
 func (n *Session) closeOnPanic() {
 	if p := recover(); p != nil {
-		n.server.logger.Error("panic while handling a speaker's packet", "session", n.id, "panic", p)
+		n.server.logger.Error("panic while handling a speaker's packet", "session", n.id, "panic", fmt.Sprint(p))
 		n.Close()
 	}
 }

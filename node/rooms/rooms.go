@@ -254,7 +254,7 @@ func (rs *Rooms) recoverRoom(ctx context.Context, s control.Summary) error {
 	if _, err := rs.cfg.Control.Do(ctx, s.ID, room.Actor{System: true}, room.Restart{Node: rs.cfg.Node}); err != nil {
 		return fmt.Errorf("room %s: %w", s.ID, err)
 	}
-	rs.cfg.Logger.Info("restart recorded in a room", "room", s.ID, "home", state.Home == rs.cfg.Node)
+	rs.cfg.Logger.Info("restart recorded in a room", "room", s.ID, "is_home", state.Home == rs.cfg.Node)
 	return nil
 }
 

@@ -318,7 +318,7 @@ func (r *server) mix(d desired.Duties) {
 			r.cfg.Logger.Error("cannot publish the program", "room", r.id, "error", err)
 			return
 		}
-		r.cfg.Logger.Info("started as the room's home or standby", "room", r.id, "home", d.Home, "epoch", stream.Epoch)
+		r.cfg.Logger.Info("started as the room's home or standby", "room", r.id, "is_home", d.Home, "epoch", stream.Epoch)
 		r.home = h
 	}
 	r.record()

@@ -167,7 +167,7 @@ func (rs *Rooms) seat(r *server, p *player, s *media.Session, q access.Request) 
 		r.expectReturn(p, s)
 		r.leave(p)
 		rs.release(r)
-		r.logEnd(whip.Play, p.user, s, annotation()...)
+		r.logPlayEnd(p.user, s, annotation())
 	})
 	return nil
 }

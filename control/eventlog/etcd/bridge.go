@@ -3,8 +3,10 @@ package etcd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"runtime"
@@ -100,20 +102,18 @@ func (b *bridge) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	for _, f := range slices.Concat(b.fields, fields) {
 		f.AddTo(values)
 	}
-	attrs := make([]slog.Attr, 0, len(values.Fields))
-	for key, value := range values.Fields {
-		attrs = append(attrs, slog.Any(key, value))
+	// The names and types of etcd's fields collide with ours and with each other, so all but the error share one string.
+	logger := b.logger
+	var details []string
+	for _, key := range slices.Sorted(maps.Keys(values.Fields)) {
+		if text := fmt.Sprint(values.Fields[key]); key == "error" {
+			logger = logger.With("error", text)
+		} else {
+			details = append(details, key+"="+text)
+		}
 	}
-	slices.SortFunc(attrs, func(a, b slog.Attr) int { return compare(a.Key, b.Key) })
-	b.logger.LogAttrs(context.Background(), level, e.Message, attrs...)
+	logger.Log(context.Background(), level, e.Message, "detail", strings.Join(details, " "))
 	return nil
-}
-
-func compare(a, b string) int {
-	if a < b {
-		return -1
-	}
-	return 1
 }
 
 func (b *bridge) Sync() error { return nil }

@@ -355,7 +355,7 @@ func TestFatalIsNotTheEnd(t *testing.T) {
 	}
 	zapTo(out.logger()).Info("chatter")
 	s := out.String()
-	for _, want := range []string{`level=ERROR msg="disk failed" from=etcd error="file already closed" member=one`, "disk panicked"} {
+	for _, want := range []string{`level=ERROR msg="disk failed" from=etcd error="file already closed" detail="member=one"`, "disk panicked"} {
 		if !strings.Contains(s, want) {
 			t.Errorf("log lacks %s:\n%s", want, s)
 		}

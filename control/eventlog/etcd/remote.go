@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/url"
 	"slices"
@@ -55,7 +56,7 @@ func (c Config) startClient() (s *session, err error) {
 
 // connect returns a client for the etcd at endpoints. The servers need not be reachable yet.
 func (c Config) connect(endpoints []string) (*clientv3.Client, *dialer, error) {
-	d := &dialer{warn: c.Logger.Warn, schemes: map[string]string{}, failed: map[string]error{}}
+	d := &dialer{logger: c.Logger, schemes: map[string]string{}, failed: map[string]error{}}
 	var plain []string // http:// endpoints for the etcd client, because the dialer handles TLS
 	for _, e := range endpoints {
 		scheme, address, found := strings.Cut(e, "://")
@@ -99,7 +100,7 @@ func (c Config) connect(endpoints []string) (*clientv3.Client, *dialer, error) {
 type dialer struct {
 	tls     *tls.Config       // nil disables TLS
 	schemes map[string]string // scheme by host:port; empty means autodetect
-	warn    func(string, ...any)
+	logger  *slog.Logger
 
 	mu     sync.Mutex // guards the fields below
 	failed map[string]error
@@ -176,7 +177,7 @@ func (d *dialer) open(ctx context.Context, address string) (net.Conn, error) {
 	d.warned = true
 	d.mu.Unlock()
 	if warn {
-		d.warn("the control log's etcd does not use TLS; anyone on the network path can read and modify the log", "endpoint", address)
+		d.logger.Warn("the control log's etcd does not use TLS; anyone on the network path can read and modify the log", "endpoint", address)
 	}
 	return plain()
 }

@@ -10,6 +10,7 @@ import (
 	"rotunda"
 	"rotunda/node/feature"
 	"rotunda/node/feature/playback/quality"
+	"rotunda/node/rooms"
 )
 
 const (
@@ -151,11 +152,11 @@ func (s *service) measure(r quality.Report, v quality.Verdict, counts time.Durat
 	}
 }
 
-// summarize returns the attributes of a session's last log line.
-func summarize(code string, v quality.Visit) []any {
+// summarize returns the quality for a session's last log line.
+func summarize(code string, v quality.Visit) rooms.ReportedQuality {
 	percent := func(part, whole float64) string { return fmt.Sprintf("%.1f%%", 100*part/max(whole, 1e-3)) }
-	return []any{
-		"quality", quality.MainCause(v.Problems), "code", code, "bad", percent(v.Stay.BadSeconds, v.Stay.Seconds), "missed", percent(v.Stay.Missed, v.Stay.Speech),
+	return rooms.ReportedQuality{
+		Cause: string(quality.MainCause(v.Problems)), Code: code, Bad: percent(v.Stay.BadSeconds, v.Stay.Seconds), Missed: percent(v.Stay.Missed, v.Stay.Speech),
 	}
 }
 

@@ -38,7 +38,7 @@ type audience interface {
 	Sessions() rooms.Sessions
 	IsAnonymousSession(id rotunda.RoomID, session string) bool
 	EachListener(id rotunda.RoomID, fn func(user rotunda.UserID, session string, joined time.Time))
-	Annotate(id rotunda.RoomID, session string, attributes []any)
+	Annotate(id rotunda.RoomID, session string, quality rooms.ReportedQuality)
 }
 
 // service holds a node's reports. It is safe for concurrent use.

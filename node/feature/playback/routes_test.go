@@ -27,10 +27,10 @@ import (
 // crowd is a node with this many listeners in small rooms, which is the case with the most reports.
 type crowd int
 
-func (crowd) Listeners(rotunda.RoomID) (int, bool)           { return 10, true }
-func (c crowd) Sessions() rooms.Sessions                     { return rooms.Sessions{Listeners: int(c)} }
-func (crowd) IsAnonymousSession(rotunda.RoomID, string) bool { return false }
-func (crowd) Annotate(rotunda.RoomID, string, []any)         {}
+func (crowd) Listeners(rotunda.RoomID) (int, bool)                   { return 10, true }
+func (c crowd) Sessions() rooms.Sessions                             { return rooms.Sessions{Listeners: int(c)} }
+func (crowd) IsAnonymousSession(rotunda.RoomID, string) bool         { return false }
+func (crowd) Annotate(rotunda.RoomID, string, rooms.ReportedQuality) {}
 
 func (crowd) EachListener(_ rotunda.RoomID, fn func(rotunda.UserID, string, time.Time)) {
 	fn("ada", "session", time.Now().Add(-time.Hour))

@@ -194,7 +194,7 @@ func probeForever(ctx context.Context, p *probe.Probe, o probeOptions, log *slog
 	log.Info("probing", "metrics", "http://"+l.Addr().String()+"/metrics")
 	tick := time.NewTicker(o.interval)
 	defer tick.Stop()
-	changes := probeLog{log, map[string]string{}}
+	changes := probeLog{}
 	for {
 		report := p.Round(ctx)
 		if ctx.Err() != nil {
@@ -205,9 +205,10 @@ func probeForever(ctx context.Context, p *probe.Probe, o probeOptions, log *slog
 			regions[r.Region] = metrics.ProbeRegion{Success: r.Err == nil, Join: r.Join, Delay: r.Delay}
 		}
 		exported.Record(report.Err == nil, regions)
-		changes.note("speaker", "the speaker is connected", "the probe cannot speak", report.Err, "node", report.Speaker.Node)
+		changes.note(log.With("node", report.Speaker.Node), "speaker", "the speaker is connected", "the probe cannot speak", report.Err)
 		for _, r := range report.Regions {
-			changes.note("region "+r.Region, "the region hears the tone", "the region does not hear the tone", r.Err, "region", r.Region, "node", r.Node)
+			regionLog := log.With("region", r.Region, "node", r.Node)
+			changes.note(regionLog, "region "+r.Region, "the region hears the tone", "the region does not hear the tone", r.Err)
 		}
 		select {
 		case <-ctx.Done():
@@ -219,19 +220,16 @@ func probeForever(ctx context.Context, p *probe.Probe, o probeOptions, log *slog
 	}
 }
 
-// probeLog logs a check's first result, every failure, and the first success after a failure.
-type probeLog struct {
-	log  *slog.Logger
-	last map[string]string // the last message of each check
-}
+// probeLog logs a check's first result, every failure, and the first success after a failure. It holds the last message of each check.
+type probeLog map[string]string
 
-func (l probeLog) note(check, success, failure string, err error, attrs ...any) {
+func (l probeLog) note(log *slog.Logger, check, success, failure string, err error) {
 	switch {
 	case err != nil:
-		l.last[check] = failure
-		l.log.Warn(failure, append(attrs, "error", err)...)
-	case l.last[check] != success:
-		l.last[check] = success
-		l.log.Info(success, attrs...)
+		l[check] = failure
+		log.Warn(failure, "error", err)
+	case l[check] != success:
+		l[check] = success
+		log.Info(success)
 	}
 }

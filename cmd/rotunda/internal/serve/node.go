@@ -150,7 +150,7 @@ func runNode(ctx context.Context, t *cli.Terminal, source join.Source, cfg confi
 	level.Set(cli.LevelOf(cfg.LogLevel))
 	output, flush := queueLogs(t)
 	defer flush()
-	log := t.LoggerFrom(output, &level, cfg.LogFormat)
+	log := t.LoggerFrom(output, &level, cfg.LogFormat).With("mesh", cfg.Gossip.Label)
 	env.LimitHeap()
 	r := &reloader{load: func() (config.Config, error) { return source.Load(node.CheckFiles) }, began: cfg, level: &level, log: log.With("node", cfg.ID)}
 	process.Reload, process.Check = r.reload, func() error {
