@@ -13,7 +13,7 @@ import (
 )
 
 // knownGo is the release of Go whose source the edits fit.
-const knownGo = "go1.26"
+const knownGo = "go1.27"
 
 var (
 	//go:embed runtime.go.txt
@@ -39,13 +39,16 @@ func onFile(file, function, args, results string) edit {
 	return before("os/"+file, function, "if err := runtime.ReplayFile("+args+"); err != nil { return "+results+"err }")
 }
 
-const mapFiles = `internal/runtime/maps/map.go internal/runtime/maps/table.go internal/runtime/maps/runtime.go
-	internal/runtime/maps/runtime_fast32.go internal/runtime/maps/runtime_fast64.go`
+// The code for maps with keys of four and eight bytes, which include pointers, has its hash function inline.
+const (
+	mapFiles     = "internal/runtime/maps/map.go internal/runtime/maps/table.go internal/runtime/maps/runtime.go"
+	fastMapFiles = "internal/runtime/maps/runtime_fast32.go internal/runtime/maps/runtime_fast64.go"
+)
 
 var edits = []edit{
 	// The bubble has its own run queue, and its goroutines switch only where they block.
 	replace("runtime/proc.go", "\tlast := lastmoduledatap", "\treplayInit(); $0"),
-	replace("runtime/proc.go", "close(main_init_done)", "$0; replay.started = true"),
+	replace("runtime/proc.go", "close(mainInitDoneChan)", "$0; replay.started = true"),
 	before("runtime/proc.go", "retake", "if true { return 0 }"),
 	before("runtime/proc.go", "runqput", "if replayPut(gp, next) { return }"),
 	before("runtime/proc.go", "globrunqput", "if replayPut(gp, false) { return }"),
@@ -62,10 +65,12 @@ var edits = []edit{
 	replace("runtime/time.go", "t.rand = cheaprand()", "t.rand = replayOrder()"),
 	replace("runtime/rand.go", "\tglobalRand.state.Init(*seed)\n", "\tclear(seed[:]); $0"), // the keys of hash functions
 	before("runtime/rand.go", "rand", "if true { return replayMapSeed() }"),
-	replace("math/rand/rand.go math/rand/v2/rand.go hash/maphash/maphash_runtime.go os/tempfile.go", " runtime.rand\n", " runtime.replayRand\n"),
+	replace("math/rand/rand.go math/rand/v2/rand.go hash/maphash/maphash.go os/tempfile.go", " runtime.rand\n", " runtime.replayRand\n"),
 	before("crypto/internal/sysrand/rand.go", "Read", "for i := range b { b[i] = byte(replayRand()) }; if true { return }"),
 	{"crypto/internal/sysrand/rand.go", `\z`, "\n//go:linkname replayRand runtime.replayRand\nfunc replayRand() uint64\n"},
 	replace(mapFiles, "typ.Hasher(", "replayHasher(typ, "),
+	{fastMapFiles, `(?s)if memHashAESImplemented && UseAeshash \{.*?\} else \{.*?\}`,
+		"{ k := key; hash = replayHasher(typ, abi.NoEscape(unsafe.Pointer(&k)), m.seed) }"},
 	{"internal/runtime/maps/runtime.go", `\z`, `
 //go:noescape
 //go:linkname replayHash
