@@ -16,7 +16,7 @@ try {
     outExtension: { ".js": ".mjs" },
     bundle: true,
     platform: "node",
-    target: "node20",
+    target: "node26",
     format: "esm",
     sourcemap: "inline",
     jsx: "automatic",
