@@ -21,7 +21,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # go-version-file would select the exact version in go.mod
+          go-version: "1.27" # go-version-file would select the exact version in go.mod
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: make test-containers

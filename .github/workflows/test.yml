@@ -27,7 +27,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # go-version-file would select the exact version in go.mod
+          go-version: "1.27" # go-version-file would select the exact version in go.mod
           check-latest: true
           cache: false # its key ignores the source, so the build cache would never be updated
       - uses: actions/cache@v5
@@ -42,7 +42,7 @@ jobs:
           restore-keys: build-${{ hashFiles('**/go.sum') }}-
       - uses: actions/setup-node@v7
         with:
-          node-version: 22
+          node-version: 26
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
       - uses: actions/upload-artifact@v7

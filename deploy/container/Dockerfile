@@ -9,7 +9,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends dpkg-dev gcc li
 COPY deploy/container/ffmpeg.sh /
 RUN sh /ffmpeg.sh /out
 
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27-bookworm AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
