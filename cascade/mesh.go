@@ -29,6 +29,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rotunda"
+	"rotunda/cascade/aggregate"
 	"rotunda/cascade/flood"
 	"rotunda/cascade/gossip"
 	"rotunda/cascade/link"
@@ -57,25 +58,27 @@ type Mesh struct {
 	partition atomic.Pointer[plan.Partition] // set by the Monitor
 	rankStale atomic.Bool                    // the streams need a new ranking
 
-	mu       sync.Mutex // guards what follows
-	core     *relay.Core
-	members  []rotunda.Member // newest snapshot
-	peers    map[rotunda.NodeID]*peer
-	ports    map[relay.Port]*link.Link
-	port     relay.Port // last one given out
-	pubs     map[relay.Key]*Publication
-	wants    map[relay.Key]*want
-	takers   map[*relay.Stream]*want                             // the same, as the path of a frame finds them
-	due      map[*want]struct{}                                  // wants that have a plan to make
-	floods   map[uint8]*flood.Core                               // by kind
-	overlays *overlays                                           // nil after the members have changed
-	heard    map[uint8]func(from rotunda.NodeID, payload []byte) // by kind of flood
-	counted  relay.Counts                                        // what of the table's has been added to the metrics
-	trees    map[relay.Key]*tree                                 // streams on which notes go up or down
-	asking   asking
-	confided map[relay.Port]map[wire.Alias]rotunda.RoomID // the subscriptions of edges to confidential rooms
-	planted  chan struct{}                                // capacity 1, a token when sumUp has not looked since a tree was made; never closed
-	urgent   chan struct{}                                // capacity 1; holds a token after an urgent change of a part
+	mu        sync.Mutex // guards what follows
+	core      *relay.Core
+	members   []rotunda.Member // newest snapshot
+	peers     map[rotunda.NodeID]*peer
+	ports     map[relay.Port]*link.Link
+	port      relay.Port // last one given out
+	pubs      map[relay.Key]*Publication
+	wants     map[relay.Key]*want
+	takers    map[*relay.Stream]*want                             // the same, as the path of a frame finds them
+	due       map[*want]struct{}                                  // wants that have a plan to make
+	floods    map[uint8]*flood.Core                               // by kind
+	overlays  *overlays                                           // nil after the members have changed
+	heard     map[uint8]func(from rotunda.NodeID, payload []byte) // by kind of flood
+	counted   relay.Counts                                        // what of the table's has been added to the metrics
+	trees     map[relay.Key]*tree                                 // streams with an aggregate
+	expedited map[relay.Key]*tree                                 // those that sumUp processes next; see expedite
+	neighbors aggregate.Neighbors                                 // the buffers of neighborsOf
+	asking    asking
+	confided  map[relay.Port]map[wire.Alias]rotunda.RoomID // the subscriptions of edges to confidential rooms
+	planted   chan struct{}                                // capacity 1, a token when sumUp has not looked since a tree was made; never closed
+	urgent    chan struct{}                                // capacity 1; holds a token after an urgent change of a part
 
 	audiences map[rotunda.RoomID]int
 	rankedAt  time.Time
@@ -91,7 +94,8 @@ func New(cfg Config) (*Mesh, error) {
 		peers: map[rotunda.NodeID]*peer{}, ports: map[relay.Port]*link.Link{}, pubs: map[relay.Key]*Publication{},
 		wants: map[relay.Key]*want{}, takers: map[*relay.Stream]*want{}, due: map[*want]struct{}{},
 		disturbed: make(chan struct{}, 1), urgent: make(chan struct{}, 1),
-		floods: map[uint8]*flood.Core{}, heard: map[uint8]func(rotunda.NodeID, []byte){}, trees: map[relay.Key]*tree{}, planted: make(chan struct{}, 1),
+		floods: map[uint8]*flood.Core{}, heard: map[uint8]func(rotunda.NodeID, []byte){}, planted: make(chan struct{}, 1),
+		trees: map[relay.Key]*tree{}, expedited: map[relay.Key]*tree{},
 		asking: newAsking(cfg.Self.ID), confided: map[relay.Port]map[wire.Alias]rotunda.RoomID{},
 	}
 	if m.log == nil {

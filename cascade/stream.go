@@ -232,7 +232,8 @@ func (s *Subscription) Close() {
 	w := m.wants[s.key]
 	m.setSubs(w, slices.DeleteFunc(slices.Clone(w.subs), func(x *Subscription) bool { return x == s }))
 	if t := m.trees[s.key]; t != nil && t.reporter == s {
-		t.report(nil, nil)
+		t.Report(nil)
+		t.reporter = nil
 	}
 	if len(w.subs) == 0 {
 		delete(m.wants, s.key)

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"iter"
 	"slices"
 
 	"rotunda"
@@ -37,6 +38,22 @@ func (s *Stream) Up() (o Out, ok bool) {
 	}
 	return o, ok
 }
+
+// Ups returns all subscriptions that this node holds for the stream, including those that are being replaced.
+func (s *Stream) Ups() iter.Seq[Out] {
+	return func(yield func(Out) bool) {
+		for _, u := range s.ups {
+			for _, x := range [...]*upstream{u.old, u} {
+				if x != nil && x.in.Port != 0 && !yield(x.in) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// IsSuspect reports whether the link at port p has been silent. See Suspect.
+func (c *Core) IsSuspect(p Port) bool { return c.suspect[p] }
 
 // Silenced reports that no frame of the stream goes further.
 func (s *Stream) Silenced() bool { return s.silenced }

@@ -12,7 +12,7 @@ import (
 // characters) with the certificates of who signed it.
 const FloodMax = 12 << 10
 
-// NoteMax is the longest payload of an up or a down, in octets.
+// NoteMax is the longest payload of a part or a total, in bytes.
 const NoteMax = 1152
 
 // AskMax and AnswerMax are the longest question about a stream and the longest answer, in octets: an answer is a page of 60
@@ -30,13 +30,16 @@ const MessageMax = 3 + FloodMax
 const LengthSize = 2
 
 // Revision is what this package speaks; hello carries it. ALPN changes when an older node could not follow.
-const Revision uint8 = 8
+const Revision uint8 = 9
+
+// RevisionRounds is the first revision with Part and Total. Older peers use Up and Down instead.
+const RevisionRounds uint8 = 9
 
 // RevisionMin is the oldest revision that a peer may speak.
 const RevisionMin uint8 = 8
 
 // Message is one control message: Hello, Subscribe, Unsubscribe, Gone, Flood, Up, Down, Ask, Answer, Resume, Receipt,
-// Priority, Shed, or an Unknown one.
+// Priority, Shed, Part, Total, or an Unknown one.
 type Message interface {
 	append(b []byte) []byte
 }
@@ -69,14 +72,29 @@ type Flood struct {
 	Payload []byte
 }
 
-// Up says something to the origin of a stream that this link's sender takes under Alias. An empty payload takes back what
-// was said before.
+// Part carries a subscriber's share of an aggregate towards the origin. It replaces the previous one. See package aggregate.
+type Part struct {
+	Alias    Alias
+	Round    uint64
+	Wanted   uint64 // requests a round with at least this number; 0: no request
+	Complete bool   // all nodes below the sender have answered the round
+	Payload  []byte // empty if the receiver is not the sender's parent
+}
+
+// Total announces a round to a subscriber, with the origin's newest aggregate.
+type Total struct {
+	Alias   Alias
+	Round   uint64
+	Payload []byte // empty if there is no aggregate yet
+}
+
+// Up is a Part without a round.
 type Up struct {
 	Alias   Alias
 	Payload []byte
 }
 
-// Down says something to who takes a stream under Alias.
+// Down is a Total without a round.
 type Down struct {
 	Alias   Alias
 	Payload []byte
@@ -166,7 +184,9 @@ const (
 	typeReceipt     = 11
 	typePriority    = 12
 	typeShed        = 13
-	typeMax         = typeShed
+	typePart        = 14
+	typeTotal       = 15
+	typeMax         = typeTotal
 )
 
 // AppendMessage appends m with its length to b. Names in it must be valid, the path at most rotunda.HopsMax long, payloads
@@ -228,6 +248,10 @@ func ParseMessage(b []byte) (Message, error) {
 		m = Priority{Alias: p.alias(), Rank: Rank(p.uint16())}
 	case typeShed:
 		m = Shed{Alias: p.alias(), Dropped: p.flag()}
+	case typePart:
+		m = Part{Alias: p.alias(), Round: p.uint64(), Wanted: p.uint64(), Complete: p.flag(), Payload: p.rest(0, NoteMax)}
+	case typeTotal:
+		m = Total{Alias: p.alias(), Round: p.uint64(), Payload: p.rest(0, NoteMax)}
 	case 0:
 		return nil, errType
 	default:
@@ -300,6 +324,15 @@ func (m Priority) append(b []byte) []byte {
 
 func (m Shed) append(b []byte) []byte {
 	return appendFlag(appendVarint(append(b, typeShed), uint64(m.Alias)), m.Dropped)
+}
+
+func (m Part) append(b []byte) []byte {
+	b = binary.BigEndian.AppendUint64(appendVarint(append(b, typePart), uint64(m.Alias)), m.Round)
+	return append(appendFlag(binary.BigEndian.AppendUint64(b, m.Wanted), m.Complete), m.Payload...)
+}
+
+func (m Total) append(b []byte) []byte {
+	return append(binary.BigEndian.AppendUint64(appendVarint(append(b, typeTotal), uint64(m.Alias)), m.Round), m.Payload...)
 }
 
 func (m Unknown) append(b []byte) []byte {
@@ -376,6 +409,13 @@ func (p *parser) uint16() uint16 {
 func (p *parser) uint32() uint32 {
 	if b := p.take(4); b != nil {
 		return binary.BigEndian.Uint32(b)
+	}
+	return 0
+}
+
+func (p *parser) uint64() uint64 {
+	if b := p.take(8); b != nil {
+		return binary.BigEndian.Uint64(b)
 	}
 	return 0
 }

@@ -112,7 +112,7 @@ var goldenMessages = []struct {
 	name, hex string
 	m         wire.Message
 }{
-	{"hello", "0002 01 08", wire.Hello{Revision: wire.Revision}},
+	{"hello", "0002 01 09", wire.Hello{Revision: wire.Revision}},
 	{"receipt", "0001 0b", wire.Receipt{}},
 	{"priority", "0004 0c 07 8c05", wire.Priority{Alias: 7, Rank: wire.RankOf(2, 5)}},
 	{"shed", "0003 0d 07 01", wire.Shed{Alias: 7, Dropped: true}},
@@ -125,6 +125,8 @@ var goldenMessages = []struct {
 	{"flood", "0006 05 01 02 616263", wire.Flood{Kind: 1, Hops: 2, Payload: []byte("abc")}},
 	{"up", "0005 06 4040 6869", wire.Up{Alias: 64, Payload: []byte("hi")}},
 	{"up of nothing", "0002 06 07", wire.Up{Alias: 7, Payload: []byte{}}},
+	{"part", "0014 0e 07 0000000000000002 0000000000000003 01 ff", wire.Part{Alias: 7, Round: 2, Wanted: 3, Complete: true, Payload: []byte{0xff}}},
+	{"total", "000b 0f 07 0000000000000002 ff", wire.Total{Alias: 7, Round: 2, Payload: []byte{0xff}}},
 	{"down", "0003 07 07 ff", wire.Down{Alias: 7, Payload: []byte{0xff}}},
 	{"ask up", "0010 08 00 4040 00000103 00000000 03e8 6869", wire.Ask{Alias: 64, ID: 259, Wait: 1000, Payload: []byte("hi")}},
 	{"ask down", "000e 08 01 07 00000001 00000005 0001 3f", wire.Ask{Down: true, Alias: 7, ID: 1, Round: 5, Wait: 1, Payload: []byte("?")}},

@@ -83,7 +83,7 @@ var testOnly = []string{
 // pure packages have no clock, no randomness, no goroutine, no channel and no input or output.
 var pure = []string{
 	"internal/backoff", "internal/stall",
-	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous",
+	"", "cascade/aggregate", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous",
 	"internal/roomlink", "internal/zoneinfo", "control/api/ranking", "control/delivery/claim", "node/feature/webhook/queue", "node/feature/push/jobs",
 	"node/feature/attendance/ledger", "node/feature/questions/board", "control/caption", "control/lobby", "node/feature/operator/overview",
 	"control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast",
