@@ -23,10 +23,6 @@ func (s *State) peak() (n int) {
 	return n
 }
 
-// LacksPeak reports whether the room has ended with samples that are all lower than peak. Its home then sends a final
-// report even if there is no talk time to report.
-func (s *State) LacksPeak(peak int) bool { return s.Phase == Ended && peak > s.peak() }
-
 // sampleCount returns the Count of an event that carries a sample, or 0 if there is no sample to add. known reports
 // whether listeners is the current count.
 func (s *State) sampleCount(known bool, listeners, peak int) int {

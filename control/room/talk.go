@@ -63,7 +63,7 @@ func (c Speaking) decide(d *draft) error {
 		return fmt.Errorf("the final report was already received: %w", ErrEnded)
 	case c.Node != d.Home:
 		return fmt.Errorf("%s is not the room's home: %w", c.Node, ErrConflict)
-	case len(talk) == 0 && !d.LacksPeak(c.Peak), !d.Erased.At.IsZero(): // an event after the erasure would keep the room in the log and the directory
+	case len(talk) == 0 && !d.LacksStats(c.Peak, c.Totals), !d.Erased.At.IsZero(): // an event after the erasure would keep the room in the log and the directory
 		return nil
 	case d.Phase == Live && d.now.Before(d.spokeAt.Add(SpeakingEvery)):
 		return fmt.Errorf("less than %v after the last report: %w", SpeakingEvery, ErrConflict)

@@ -62,6 +62,7 @@ type View struct {
 	ErasedAt     *time.Time                        `json:"erasedAt,omitempty" doc:"When the room's names and text were erased."`
 	Audience     []Heads                           `json:"audience,omitempty" doc:"Up to 120 samples of the listener count. Visible to the host after the room has ended."`
 	Totals       *ViewTotals                       `json:"totals,omitempty" doc:"How many users attended, spoke and reacted. Visible to the host after the room has ended. Omitted if they were not counted."`
+	Waits        *Waits                            `json:"waits,omitempty" doc:"How many listeners waited for a place. Visible to the host and co-hosts after the room has ended. Omitted if none did."`
 	SpokeSeconds Seconds                           `json:"spokeSeconds" doc:"The total talk time of all speakers, in seconds. Counted only while the room is recorded, or has a listener or several users on stage." example:"1520"`
 
 	Exempted []rotunda.UserID `json:"exempted,omitempty" nullable:"false" doc:"Listeners who will have no loudness ceiling on stage. Hidden from the others."`
@@ -274,7 +275,7 @@ func (s *State) ViewAs(r Reader) View {
 func (s *State) viewMore(v *View, u rotunda.UserID) {
 	v.ErasedAt, v.StandIn = unlessZero(s.Erased.At), s.StandIn
 	v.Cancelled, v.Repeat, v.Series = s.Cancelled(), s.Series.Repeat, s.Series.ID()
-	v.SeriesRecorded = s.Series.Active() && s.Setup.Record
+	v.SeriesRecorded, v.Waits = s.Series.Active() && s.Setup.Record, s.viewWaits(u)
 	if s.Phase == Ended && (u == s.Owner() || u == ManagerReader) {
 		v.Audience, v.Totals = slices.Clone(s.audience), s.viewTotals()
 	}

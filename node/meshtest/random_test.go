@@ -116,6 +116,7 @@ func (s *story) run() {
 	hosting.stop()
 	s.host.At(s.anyServer(s.random).Node()).EndRoom(s.room)
 	s.checkReplay()
+	s.checkSummary()
 	time.Sleep(time.Until(healthy))
 	s.wantHealthy("after the last fault")
 	s.checkReleased()
@@ -210,6 +211,7 @@ func (s *story) checkRecovered() {
 		l.take() // while a node's two paths start, a frame can overtake the first one and pass before the session exists
 	}
 	time.Sleep(5 * time.Second)
+	s.checkCounts(len(listeners))
 	s.checkTraffic()
 	for _, l := range listeners {
 		l.WantNoLoss()

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"rotunda"
 	"rotunda/cascade"
+	"rotunda/control"
 	"rotunda/control/live"
 	"rotunda/control/room"
 	"rotunda/node/rooms/audience"
@@ -138,6 +140,35 @@ func (rs *Rooms) Totals(id rotunda.RoomID) room.Totals {
 		return room.Totals{}
 	}
 	return r.audience.FinalTotals(r.life)
+}
+
+// audienceTimeout is how long Audience waits for a room's first aggregate.
+const audienceTimeout = 3 * time.Second
+
+// Audience is the current audience of a live room in the whole mesh.
+type Audience struct {
+	Listeners, InLine int
+	Peak              int // since this node began to serve the room
+	Totals            room.Totals
+}
+
+// Audience returns a live room's audience. If this node does not serve the room, it does so for a short time.
+func (rs *Rooms) Audience(ctx context.Context, id rotunda.RoomID) (Audience, error) {
+	rs.KeepLoaded(id)
+	r := rs.hold(id)
+	defer rs.release(r)
+	if _, err := r.current(ctx); err != nil {
+		return Audience{}, err
+	}
+	joining, stop := context.WithTimeout(ctx, audienceTimeout)
+	defer stop()
+	r.audience.AwaitSummary(joining)
+	totals := r.audience.FinalTotals(ctx)
+	sum, known := r.audience.Summary()
+	if !known {
+		return Audience{}, fmt.Errorf("the room's home has not sent the listener count: %w", control.ErrUnavailable)
+	}
+	return Audience{Listeners: sum.Listeners, InLine: sum.InLine, Peak: r.audience.Peak(), Totals: totals}, nil
 }
 
 // SetQuestionCount sets this node's share of the number of unanswered questions that a room's followers receive. It has no effect

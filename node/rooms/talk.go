@@ -53,7 +53,7 @@ func (r *server) submitTalk(ctx context.Context, h *home) error {
 	report := room.Speaking{Talk: talk, Peak: r.audience.Peak(), Totals: r.audience.Totals()} // these may wait for a presence report
 	r.mu.Lock()
 	report.Node = r.state.Home
-	due := len(talk) > 0 || r.state.LacksPeak(report.Peak)
+	due := len(talk) > 0 || r.state.LacksStats(report.Peak, report.Totals)
 	r.mu.Unlock()
 	if !due {
 		return nil

@@ -26,6 +26,7 @@ var (
 	AdminUnban       = declare[admin.None, BanResult]("DELETE /v1/moderation/bans/{user}")
 	AdminEndRoom     = declare[ReasonRequest, EndResult]("POST /v1/moderation/rooms/{room}/end")
 	AdminTakeDown    = declare[ReasonRequest, TakedownResult]("POST /v1/moderation/rooms/{room}/takedown")
+	AdminRoomStats   = declare[admin.None, RoomStats]("GET /v1/moderation/rooms/{room}/stats")
 	AdminBudgets     = declare[admin.None, []budget.Status]("GET /v1/moderation/budgets")
 	AdminResetBudget = declare[admin.None, budget.Status]("DELETE /v1/moderation/budgets/{budget}")
 	AdminAudit       = declare[AuditQuery, []AuditEntry]("GET /v1/moderation/audit")
@@ -122,6 +123,9 @@ func (a *routes) adminHandlers() []admin.Handler {
 		AdminTakeDown.Handle(func(r *http.Request, in ReasonRequest) (TakedownResult, error) {
 			id := rotunda.RoomID(r.PathValue("room"))
 			return TakedownResult{Room: id}, a.takeDown(r.Context(), id, in.Reason)
+		}),
+		AdminRoomStats.Handle(func(r *http.Request, _ admin.None) (RoomStats, error) {
+			return a.roomStats(r.Context(), rotunda.RoomID(r.PathValue("room")))
 		}),
 		AdminBudgets.Handle(func(*http.Request, admin.None) ([]budget.Status, error) { return a.cfg.Ledger.Spent(), nil }),
 		AdminResetBudget.Handle(func(r *http.Request, _ admin.None) (budget.Status, error) {

@@ -84,6 +84,14 @@ func (a *routes) registerOperatorRooms() {
 		return &api.BodyOf[any]{Body: trace}, err
 	})
 	registerConsole(a, api.Operation{
+		ID: "getRoomStats", Method: http.MethodGet, Path: "/rooms/{room}/stats", Summary: "Get a room's audience statistics",
+		About: "Returns the peak, the attendance and the waits of any room, including a private or ended one, in the format of `rotunda rooms stats --json`." + outside,
+		Edge:  api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
+	}, func(ctx context.Context, in *api.RoomCall) (*api.BodyOf[RoomStats], error) {
+		stats, err := a.roomStats(ctx, rotunda.RoomID(in.Room))
+		return &api.BodyOf[RoomStats]{Body: stats}, err
+	})
+	registerConsole(a, api.Operation{
 		ID: "listenIn", Method: http.MethodPost, Path: "/rooms/{room}/listen", Summary: "Listen to a room", Status: http.StatusCreated,
 		About: "Returns the URL of the room's audio, even if the room is private or locked. The operator counts as a listener, but does " +
 			"not appear among the participants. The request is recorded in the audit log." + outside,

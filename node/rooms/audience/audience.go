@@ -16,7 +16,7 @@
 //	cascade.Subscription.mu   of the presence stream; held while an aggregate is received
 //	Room.mu
 //
-// tally.mu is innermost. localBots.mu is held while Server.Retain and its result are called, which take the lock of the node's rooms.
+// tally.mu and lines.mu are innermost. localBots.mu is held while Server.Retain and its result are called, which take the lock of the node's rooms.
 // The server must not hold its lock when it calls Tick, Query, Roster, FinalTotals or ConnectSocket.
 package audience
 
@@ -95,6 +95,7 @@ type Room struct {
 
 	tree    tree
 	tally   tally
+	lines   lines
 	bots    localBots
 	hands   hands
 	created time.Time
@@ -109,7 +110,6 @@ type Room struct {
 	refreshed   time.Time
 	reactions   map[time.Duration]presence.Summary // reactions and reactors by the time since created
 	questions   int                                // see SetQuestionCount
-	inLine      int                                // see SetWaiting
 	counts      map[string]int                     // see SetCounts
 	loud        []rotunda.SSRC                     // see SetLoud
 	blasting    []rotunda.SSRC
@@ -149,6 +149,7 @@ func (a *Room) Tick(now time.Time) {
 	a.report(now)
 	a.syncBots(now)
 	a.exchangeTally(now)
+	a.exchangeWaits(now)
 	a.lowerHands(now)
 }
 

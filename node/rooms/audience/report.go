@@ -54,6 +54,7 @@ func (a *Room) report(now time.Time) {
 	}
 	a.nextReport = now.Add(recomputeEvery)
 	own, attending := a.summarize(now, a.server.Sessions())
+	own.InLine, own.WaitChanges = a.lines.report()
 	a.tally.attend(attending)
 	a.tree.report(own.Encode())
 	a.setNames(a.renamed(a.state.Load()))

@@ -13,13 +13,16 @@ import (
 )
 
 // answer handles another node's query about the room: a page of local listeners, a search for given users, the
-// tally of users, or a query for the server.
+// tally of users, the counters of waits, or a query for the server.
 func (a *Room) answer(question []byte) []byte {
 	if answer, ok := a.server.Answer(question); ok {
 		return answer
 	}
 	if a.tally.merge(question) {
 		return a.tally.current().Encode()
+	}
+	if answer, ok := a.lines.answer(question); ok {
+		return answer
 	}
 	q, err := presence.DecodeQuestion(question)
 	if err != nil {

@@ -70,18 +70,21 @@ func (t *tally) merge(b []byte) bool {
 	return true
 }
 
-// Totals returns how many distinct users have attended the room and reacted in it, according to this node's tally.
+// Totals returns how many distinct users have attended the room and reacted in it, and how many have waited, as far as this node knows.
 func (a *Room) Totals() room.Totals {
 	all := a.tally.current()
-	return room.Totals{Attended: all.Attended.Count(), Reacted: all.Reacted.Count()}
+	return room.Totals{Attended: all.Attended.Count(), Reacted: all.Reacted.Count(), Waits: a.lines.totals()}
 }
 
 // FinalTotals is like Totals, but first waits up to finalTallyTimeout for the other nodes' latest tallies.
 func (a *Room) FinalTotals(ctx context.Context) room.Totals {
 	ctx, cancel := context.WithTimeout(ctx, finalTallyTimeout)
 	defer cancel()
+	var waits sync.WaitGroup
+	waits.Go(func() { a.queryWaits(ctx) })
 	answer, _ := a.Query(ctx, a.tally.current().Encode())
 	a.tally.merge(answer)
+	waits.Wait()
 	return a.Totals()
 }
 

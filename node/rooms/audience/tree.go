@@ -155,5 +155,8 @@ func JoinAnswers(question []byte, parts [][]byte) (answer []byte, ok bool) {
 	if len(question) > 0 && question[0] == presence.TallyKind {
 		return presence.JoinTallies(parts)
 	}
+	if len(question) > 0 && question[0] == presence.WaitsKind {
+		return presence.JoinWaits(parts, cascade.AnswerMax)
+	}
 	return presence.Join(question, parts)
 }

@@ -15,9 +15,9 @@ const countsEvery = 2 * time.Second
 // viewFields lists the JSON fields that followers receive, in order. The first countFields of them are counts.
 var (
 	viewFields = [...]string{
-		"listeners", "joined", "waiting", "questions", "reactions", "roster", "names", "profiles", "reactedBy", "poorUplinks", "limited", "loud",
+		"listeners", "joined", "waiting", "questions", "inLine", "reactions", "roster", "names", "profiles", "reactedBy", "poorUplinks", "limited", "loud",
 	}
-	countFields = 4
+	countFields = 5
 )
 
 // presenceView holds the presence fields that clients of a room's event feed receive. Each field is encoded as JSON
@@ -34,7 +34,9 @@ func newPresenceView(sum presence.Summary, names map[rotunda.UserID]string, prof
 	if sum.Reactions == nil {
 		sum.Reactions = map[string]int{}
 	}
-	values := []any{sum.Listeners, sum.Joined, sum.Waiting, sum.Questions, sum.Reactions, sum.Roster, names, profiles, sum.ReactedBy(), poor, limited, loud}
+	values := []any{
+		sum.Listeners, sum.Joined, sum.Waiting, sum.Questions, sum.InLine, sum.Reactions, sum.Roster, names, profiles, sum.ReactedBy(), poor, limited, loud,
+	}
 	for i, field := range values {
 		b, err := json.Marshal(field)
 		if err != nil {
@@ -61,10 +63,10 @@ func (s presenceView) diff(before presenceView) (change json.RawMessage, counts 
 	return append(change, '}'), counts
 }
 
-// full returns a JSON object of all fields. It omits waiting, questions, names, profiles, reactedBy, poorUplinks, limited and loud if they are empty.
+// full returns a JSON object of all fields. It omits waiting, questions, inLine, names, profiles, reactedBy, poorUplinks, limited and loud if they are empty.
 func (s presenceView) full() json.RawMessage {
 	var without presenceView
-	for i, none := range map[int]string{2: "0", 3: "0", 6: "{}", 7: "0", 8: "{}", 9: "[]", 10: "[]", 11: "[]"} {
+	for i, none := range map[int]string{2: "0", 3: "0", 4: "0", 7: "{}", 8: "0", 9: "{}", 10: "[]", 11: "[]", 12: "[]"} {
 		if s[i] == none {
 			without[i] = none
 		}

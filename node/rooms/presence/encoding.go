@@ -13,18 +13,20 @@ import (
 
 // The numbers of a summary's fields.
 const (
-	fieldPresent    = 1
-	fieldListeners  = 2
-	fieldJoined     = 3
-	fieldWaiting    = 4
-	fieldQuestions  = 5
-	fieldReaction   = 6
-	fieldCount      = 7
-	fieldPoorUplink = 8
-	fieldReactor    = 9
-	fieldPerson     = 10
-	fieldLimited    = 11
-	fieldLoud       = 12
+	fieldPresent     = 1
+	fieldListeners   = 2
+	fieldJoined      = 3
+	fieldWaiting     = 4
+	fieldQuestions   = 5
+	fieldReaction    = 6
+	fieldCount       = 7
+	fieldPoorUplink  = 8
+	fieldReactor     = 9
+	fieldPerson      = 10
+	fieldLimited     = 11
+	fieldLoud        = 12
+	fieldInLine      = 13
+	fieldWaitChanges = 14
 )
 
 // Encode returns the summary in at most SizeMax bytes. It shortens names, and omits invalid entries and those that do not fit.
@@ -40,6 +42,8 @@ func (s Summary) Encode() []byte {
 	b = fields.AppendUint(b, fieldJoined, uint64(s.Joined))
 	b = fields.AppendUint(b, fieldWaiting, uint64(s.Waiting))
 	b = fields.AppendUint(b, fieldQuestions, uint64(s.Questions))
+	b = fields.AppendUint(b, fieldInLine, uint64(s.InLine))
+	b = fields.AppendUint(b, fieldWaitChanges, uint64(s.WaitChanges))
 	for _, emoji := range slices.Sorted(maps.Keys(s.Reactions)) {
 		keep(fields.AppendBytes(b, fieldReaction, fields.AppendUint(texts(emoji), 2, uint64(s.Reactions[emoji]))))
 	}
@@ -124,6 +128,10 @@ func (s *Summary) set(f fields.Field) bool {
 		s.Waiting = n
 	case fieldQuestions:
 		s.Questions = n
+	case fieldInLine:
+		s.InLine = n
+	case fieldWaitChanges:
+		s.WaitChanges = n
 	case fieldReaction:
 		text, n, ok := parseEntry(f.Bytes)
 		s.Reactions = addTo(s.Reactions, text[0], n)

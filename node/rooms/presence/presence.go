@@ -15,6 +15,8 @@
 //	8       each poor uplink: SSRC
 //	9       each reactor: user (1), emoji (2)
 //	10      each user of the roster, in the order of their hashes: ID (1), name (2), avatar (3)
+//	11, 12  each speaker who has sent a blast, and each who is too loud: SSRC
+//	13, 14  listeners in line, and the changes to the counters of waits
 //
 // All functions are pure and may be called concurrently.
 package presence
@@ -50,6 +52,8 @@ type Summary struct {
 	Joined      int            `json:"joined"`    // current listeners and speakers who arrived after the last refresh
 	Waiting     int            `json:"waiting"`   // users who wait for a scheduled room; they do not count towards its peak
 	Questions   int            `json:"questions"` // unanswered questions
+	InLine      int            `json:"inLine"`    // listeners who wait for a place on a full node
+	WaitChanges int            `json:"-"`         // grows whenever a node's Line does
 	Reactions   map[string]int `json:"reactions"` // of the last seconds, by emoji; nil: none
 	Counts      map[string]int `json:"-"`         // the features' named counts, which no client receives
 	PoorUplinks []rotunda.SSRC `json:"poorUplinks"`
@@ -114,6 +118,7 @@ func Merge(parts ...Summary) Summary {
 		sum.Joined = add(sum.Joined, p.Joined)
 		sum.Waiting = add(sum.Waiting, p.Waiting)
 		sum.Questions = add(sum.Questions, p.Questions)
+		sum.InLine, sum.WaitChanges = add(sum.InLine, p.InLine), add(sum.WaitChanges, p.WaitChanges)
 		for kind, n := range p.Reactions {
 			sum.Reactions = addTo(sum.Reactions, kind, n)
 		}

@@ -95,7 +95,7 @@ func newRooms(t *cli.Terminal) *cobra.Command {
   rotunda rooms --admin 127.0.0.1:9090 --json
   rotunda rooms end ROOM`,
 	}
-	c.AddCommand(newRoomsEnd(t), newRoomsTakedown(t))
+	c.AddCommand(newRoomsStats(t), newRoomsEnd(t), newRoomsTakedown(t))
 	return cli.Listing(t, c, admin.Rooms, []string{"ROOM", "STATE", "HOME", "HOST", "ON STAGE", "TITLE"}, func(r room.Summary) []string {
 		return []string{string(r.ID), string(r.State), string(r.Home), cmp.Or(r.HostName, string(r.Host)), fmt.Sprint(r.Speakers), r.Title}
 	})
