@@ -2,6 +2,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { Trace } from "../client/core/operator.ts";
 import { Back, Play, Stop } from "../ui/shared/icons.tsx";
+import { Audience } from "./audience.tsx";
 import { BanUserDialog } from "./bans.tsx";
 import { count, loss, millis, none } from "./format.ts";
 import { lossTone } from "./health.ts";
@@ -17,7 +18,7 @@ const roles: Record<string, string> = { host: "Host", cohost: "Co-host", speaker
 
 type Speaker = NonNullable<Trace["stage"]>[number];
 
-/** Room shows the path of one room's audio, and lets the operator listen to the room or end it. */
+/** Room shows one room's audience and the path of its audio, and lets the operator listen to the room or end it. */
 export function Room({ id }: { id: string }): JSX.Element {
   const { api } = useSession();
   const polled = usePoll(id, intervalMs, () => api.trace(id));
@@ -66,11 +67,14 @@ export function Room({ id }: { id: string }): JSX.Element {
       <Loaded polled={polled} what="the room">
         {(trace) =>
           live ? (
-            <Path trace={trace} />
+            <Path id={id} trace={trace} />
           ) : (
-            <div class="panel">
-              <Empty title={trace.state === "ended" ? "This room has ended" : "This room is not live"}>Only a live room has an audio path.</Empty>
-            </div>
+            <>
+              {trace.state === "ended" && <Audience id={id} />}
+              <div class="panel">
+                <Empty title={trace.state === "ended" ? "This room has ended" : "This room is not live"}>Only a live room has an audio path.</Empty>
+              </div>
+            </>
           )
         }
       </Loaded>
@@ -87,7 +91,7 @@ export function Room({ id }: { id: string }): JSX.Element {
 const Loss = ({ share }: { share: number | null }) => (share === null ? <>{none}</> : <span class={`toned ${lossTone(share)}`}>{loss(share)}</span>);
 const delay = (ms: number | null) => (ms === null ? none : millis(ms));
 
-function Path({ trace }: { trace: Trace }): JSX.Element {
+function Path({ id, trace }: { id: string; trace: Trace }): JSX.Element {
   const path = hops(trace);
   const stage = trace.stage ?? [];
   const uplinkMs = Math.max(0, ...stage.filter((speaker) => speaker.live && !speaker.muted).map((speaker) => uplink(trace, speaker.user)?.ageMs ?? 0));
@@ -119,6 +123,7 @@ function Path({ trace }: { trace: Trace }): JSX.Element {
           { label: "Standby", value: trace.standby || "None" },
         ]}
       />
+      <Audience id={id} />
       <Stage trace={trace} />
       <Channels trace={trace} />
       <Panel title="From the home to the listeners">

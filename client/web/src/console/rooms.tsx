@@ -21,7 +21,7 @@ export function Rooms(): JSX.Element {
   const [query, setQuery] = useState("");
   const search = query.trim();
   const [polled, more] = usePages("rooms", (cursor) => api.rooms(search, cursor), { refresh: search });
-  const empty = search ? <Empty title="No live rooms match the search" /> : <Empty title="No live rooms">Rooms appear here when they start.</Empty>;
+  const empty = search ? <NoMatch search={search} /> : <Empty title="No live rooms">Rooms appear here when they start.</Empty>;
   return (
     <Screen
       title="Live rooms"
@@ -35,6 +35,16 @@ export function Rooms(): JSX.Element {
         {more}
       </div>
     </Screen>
+  );
+}
+
+/** NoMatch links to the room whose ID or link was entered, because the list has no ended or scheduled rooms. */
+function NoMatch({ search }: { search: string }): JSX.Element {
+  const id = /(?:^|\/r\/)([\w-]{8,})(?:$|[?#])/.exec(search)?.[1];
+  return (
+    <Empty title="No live rooms match the search">
+      {id ? <a href={`#/rooms/${id}`}>Open the room with the ID {id}</a> : "To see an ended room, enter its ID or link."}
+    </Empty>
   );
 }
 

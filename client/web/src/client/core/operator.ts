@@ -67,6 +67,16 @@ export interface ControlLog {
   members: Array<{ name: string; peer: string; learner: boolean; answers: boolean; leader: boolean; bytes?: number }>;
 }
 
+export interface RoomStats {
+  state: string;
+  inLine: number;
+  peak: number;
+  attended: number;
+  spoke: number;
+  reacted: number;
+  waits: { waited: number; gaveUp: number; longestSeconds: number };
+}
+
 export interface LiveRoom {
   id: string;
   title: string;
@@ -200,6 +210,7 @@ export class OperatorApi {
 
   rooms = (q: string, cursor: string): Promise<Page<LiveRoom>> => this.#page("/rooms", "rooms", { q, cursor });
   trace = (room: string): Promise<Trace> => this.#callRoom(room, "GET", "/trace");
+  stats = (room: string): Promise<RoomStats> => this.#callRoom(room, "GET", "/stats");
   endRoom = (room: string, reason: string): Promise<void> => this.#callRoom(room, "POST", "/end", { reason });
 
   /** listen returns the URL of a room's audio. The node records the request in the audit log. */

@@ -174,6 +174,7 @@ export interface View {
   handoffRequests?: Record<string, HandoffRequest>; // by user; only for the host and co-hosts
   attendance?: { owner: string; ready: boolean }; // set if the room keeps track of which signed-in users listen; tell them so
   totals?: { attended: number; spoke: number; reacted: number }; // distinct users; for the host, after the end
+  waits?: { waited: number; gaveUp: number; longestSeconds: number }; // for the host and co-hosts, after the end
   audience?: Heads[]; // for the host, once the room is over
   recording?: {
     on: boolean; since: string; agreed: string[]; cut?: boolean; access?: "public" | "private"; owner?: string; ownerName?: string;

@@ -349,6 +349,8 @@ export default {
   },
 
   host: {
+    inLine: { one: "{n} listener is waiting for a place.", other: "{n} listeners are waiting for a place." },
+    inLineLead: "The service is full. Listeners are connected as places become free.",
     title: "Host controls",
     edit: "Edit room",
     muteAll: "Mute everyone",
@@ -469,6 +471,9 @@ export default {
     about: "about {count}",
     attendance: "Download attendance (CSV)",
     votes: "Votes in polls",
+    waited: "Waited for a place",
+    gaveUp: "Gave up",
+    longestWait: "Longest wait",
   },
 
   pins: {

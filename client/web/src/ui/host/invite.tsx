@@ -14,11 +14,11 @@ import { useInvitation } from "./admission.tsx";
 export function Invite({ session, view }: { session: Session; view: View }): JSX.Element | null {
   const origin = useShareOrigin();
   const invitation = useInvitation(view);
-  const listeners = useStore(session.presence, (presence) => presence.listeners);
+  const audience = useStore(session.presence, (presence) => presence.listeners + presence.inLine);
   const copy = useCopy();
   const send = useSend();
   const url = view.visibility === "private" ? invitation : linkOf(origin, view.id);
-  const alone = listeners === 0 && Object.keys(view.participants).length <= 1 && asking(view) === 0;
+  const alone = audience === 0 && Object.keys(view.participants).length <= 1 && asking(view) === 0;
   if (view.state !== "live" || view.locked || !alone || url === "") return null;
   const sends = "share" in navigator;
   return (

@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { View } from "../../client/core/view.ts";
+import { moderates } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text, when } from "../../text/text.ts";
 import { Farewell } from "../shared/farewell.tsx";
@@ -21,7 +22,8 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   const changes = recording !== undefined || invites(view);
   useEffect(() => (changes ? session.followEnded() : undefined), [session, changes]);
   const replay = useLater(playable === true, () => import("./replay.tsx"));
-  const summary = useLater(ownerOf(view) === session.me, () => import("./summary.tsx"));
+  const cohosted = ownerOf(view) !== session.me && moderates(session.role);
+  const summary = useLater(ownerOf(view) === session.me || cohosted, () => import("./summary.tsx"));
   const next = useLater(false, () => import("./ended-next.tsx"));
   const actions = (
     <>
@@ -30,6 +32,7 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
       {next && !playable && <next.EndedShare session={session} view={view} />}
       {recording && !playable && !offered && !deleted && <p class="soft">{text.recording.notShared}</p>}
       {ownerOf(view) === session.me && !view.cancelled && summary && <summary.RoomSummary session={session} view={view} />}
+      {cohosted && !view.cancelled && summary && <summary.CohostSummary view={view} />}
       {next && <next.AttendanceDownload session={session} view={view} />}
       {next && <next.EndedQuestions session={session} view={view} />}
       {deleted && (owns || !offered) && <p class="soft">{text.recording.dropped}</p>}

@@ -15,13 +15,13 @@ export { Erase } from "./erase.tsx";
 const refetchDelays = [500, 2_000, 5_000, 15_000, 65_000];
 
 /**
- * useSettled returns the view with the final talk times and totals. They reach the log after the room ends, when the feed is
- * already closed.
+ * useSettled returns the view with the final talk times, totals and waits. They reach the log after the room ends, when the
+ * feed is already closed.
  */
 function useSettled(view: View): View {
   const app = useApp();
   const [later, setLater] = useState<View | null>(null);
-  const settled = later?.id === view.id && later.seq >= view.seq && JSON.stringify(later.talk) !== JSON.stringify(view.talk);
+  const settled = later?.id === view.id && later.seq >= view.seq && JSON.stringify([later.talk, later.waits]) !== JSON.stringify([view.talk, view.waits]);
   useEffect(() => {
     if (settled) return undefined;
     const refetch = () =>
@@ -36,7 +36,7 @@ function useSettled(view: View): View {
       for (const timer of timers) clearTimeout(timer);
     };
   }, [app, view.id, settled]);
-  return settled ? { ...view, talk: later.talk, ...(later.totals && { totals: later.totals }) } : view;
+  return settled ? { ...view, talk: later.talk, ...(later.totals && { totals: later.totals }), ...(later.waits && { waits: later.waits }) } : view;
 }
 
 /** RoomSummary shows the host an ended room's totals, duration, audience over time and talk times. */
@@ -49,6 +49,7 @@ export function RoomSummary({ session, view }: { session: Session; view: View })
     <section class="stack" aria-labelledby="was">
       <h2 id="was">{says.title}</h2>
       {settled.totals && <Totals totals={settled.totals} />}
+      {settled.waits && <Waits waits={settled.waits} />}
       {(view.questions || view.polls) && <Participation session={session} view={view} />}
       {startedAt && endedAt && (
         <p>
@@ -65,6 +66,27 @@ export function RoomSummary({ session, view }: { session: Session; view: View })
       </details>
     </section>
   );
+}
+
+/** CohostSummary shows a co-host how many listeners had to wait for a place, if any did. */
+export function CohostSummary({ view }: { view: View }): JSX.Element | null {
+  const { waits } = useSettled(view);
+  if (!waits) return null;
+  return (
+    <section class="stack" aria-labelledby="was">
+      <h2 id="was">{text.was.title}</h2>
+      <Waits waits={waits} />
+    </section>
+  );
+}
+
+function Waits({ waits }: { waits: NonNullable<View["waits"]> }): JSX.Element {
+  const rows = [
+    [text.was.waited, count(waits.waited)],
+    [text.was.gaveUp, count(waits.gaveUp)],
+    [text.was.longestWait, span(waits.longestSeconds)],
+  ];
+  return <Counts rows={rows} />;
 }
 
 /** The listeners' last reports arrive within this time after the end. */

@@ -175,6 +175,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
           )}
           <h1 dir="auto">{view.title}</h1>
           <Status session={session} view={view} open={open} />
+          {runs && later && <later.InLine session={session} />}
           <div class="room-details">
             <Facts view={view} knowsQueue={runs || place(view, session.me) === view.queue?.waiting} />
             {view.description && <About words={view.description} />}
