@@ -1,5 +1,5 @@
 // Command figures benchmarks the built binary over HTTPS on loopback. It prints each result with its goal, and writes those that
-// operators need into docs/internals/performance.md.
+// operators need into docs/internals/performance.md and docs/operate/large-event.md.
 //
 // Without arguments it runs the groups in manualGroups. Arguments name the groups to run instead, which may be from extraGroups.
 // A busy machine makes the results worse, but nothing fails.
@@ -69,7 +69,8 @@ func run(ctx context.Context) error {
 		}
 		all = append(all, figures...)
 	}
-	return errors.Join(failed, publish(filepath.Join(root, "docs", "internals", "performance.md"), all))
+	return errors.Join(failed, publish(filepath.Join(root, "docs", "internals", "performance.md"), all),
+		publish(filepath.Join(root, "docs", "operate", "large-event.md"), all))
 }
 
 // group is a set of measurements that share a setup.
@@ -81,6 +82,7 @@ type group struct {
 var manualGroups = []group{
 	{"idle", idle}, {"nearby", inMesh(nearby)}, {"enforcement", inMesh(enforcement)}, {"crowded", crowded}, {"conversations", conversations},
 	{"small", smallRooms}, {"capacity", capacity}, {"arrivals", arrivals}, {"bandwidth", bandwidth}, {"faraway", faraway}, {"hands", hands}, {"page", page},
+	{"core", coreNode},
 }
 
 var extraGroups = []group{

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -44,7 +45,7 @@ func page(ctx context.Context, root string) ([]figure, error) {
 	for _, slow := range []bool{false, true} {
 		var taps, sounds []float64
 		for range pageLoads {
-			tap, sound, err := visit(ctx, m.nodes[1].url, v.room, slow)
+			tap, sound, err := visit(ctx, m.nodes[1].url, v.room, slow, 0)
 			if err != nil {
 				return nil, err
 			}
@@ -64,8 +65,8 @@ func page(ctx context.Context, root string) ([]figure, error) {
 }
 
 // visit opens the room in a browser of its own and taps; it answers when there was something to tap on and when there was sound, in seconds
-// after the link was followed.
-func visit(ctx context.Context, url, room string, slow bool) (tap, sound float64, err error) {
+// after the link was followed. It keeps listening for the time of stay.
+func visit(ctx context.Context, url, room string, slow bool, stay time.Duration) (tap, sound float64, err error) {
 	bob, err := newGuest(ctx, url, "Bob")
 	if err != nil {
 		return 0, 0, err
@@ -112,7 +113,7 @@ func visit(ctx context.Context, url, room string, slow bool) (tap, sound float64
 	}
 	for {
 		if sound, err = chromedp.Run(within, chromedp.Evaluate[float64](`window.figureSound ?? 0`)); err != nil || sound > 0 {
-			return tap / 1000, sound / 1000, err
+			return tap / 1000, sound / 1000, errors.Join(err, pause(ctx, stay))
 		}
 		select {
 		case <-within.Done():

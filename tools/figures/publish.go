@@ -31,6 +31,12 @@ var published = map[string]string{
 	"Mute to last packet at the speaker's node, p99":      "mute at the speaker's node: last packet forwarded there, p99",
 	"Mute to last packet at another node, p99":            "mute at the speaker's node: last packet forwarded at another node, p99",
 	"Raising a hand, p99":                                 "hands: 1000 raised within 2s, response time, p99",
+
+	"Page loads per second":         "core node: page loads",
+	"Traffic of a page load":        "core node: traffic of a page load",
+	"New guests per second":         "core node: new guests",
+	"Room tokens per second":        "core node: room tokens",
+	"Referred listeners per second": "core node: referred listeners",
 }
 
 // publish replaces the results in the tables of a Markdown file. Rows whose figure was not measured stay as they are.
