@@ -20,7 +20,7 @@ const optional = new Set(
     // Styles that only refine a layout, or that the build adds a prefix to
     "contain-intrinsic-block-size contain-intrinsic-size content-visibility forced-color-adjust has mask-image overflow-clip-margin resize round",
     "scrollbar-width text-wrap user-select",
-    "drop maximize role take", // other methods with the same names
+    "browser drop maximize role stats take", // other things with the same names
   ].flatMap((line) => line.split(" ")),
 );
 

@@ -108,7 +108,8 @@ describe("the mesh diagram", () => {
       const [first, ...others] = layout.regions;
       assert.ok(first);
       for (const other of others) {
-        const [x0 = 0, y0 = 0, , , x1 = 0, y1 = 0] = chord(layout, first, other).path.split(/[MQ ]/).slice(1).map(Number);
+        const path: string = chord(layout, first, other).path;
+        const [x0 = 0, y0 = 0, , , x1 = 0, y1 = 0] = path.split(/[MQ ]/).slice(1).map(Number);
         assert.ok(Math.abs(distance({ x: x0, y: y0 }, first) - first.r) < 0.1);
         assert.ok(Math.abs(distance({ x: x1, y: y1 }, other) - other.r) < 0.1);
       }

@@ -32,6 +32,6 @@ Object.defineProperty(scope, "sampleRate", { value: modelRate });
 Object.assign(scope, {
   registerProcessor: (_: string, processor: typeof Model) => (Model = processor),
   AudioWorkletProcessor: class {
-    port = { addEventListener: () => undefined };
+    port = { addEventListener: () => undefined, start: () => undefined };
   },
 });
