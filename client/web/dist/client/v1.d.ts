@@ -530,6 +530,11 @@ export interface View {
         spoke: number;
         reacted: number;
     };
+    waits?: {
+        waited: number;
+        gaveUp: number;
+        longestSeconds: number;
+    };
     audience?: Heads[];
     recording?: {
         on: boolean;

@@ -1,1 +1,0 @@
-import"./chunk-IPLLTKL5.js";

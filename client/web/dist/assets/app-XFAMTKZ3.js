@@ -1,0 +1,1 @@
+import"./chunk-RINY3WI4.js";

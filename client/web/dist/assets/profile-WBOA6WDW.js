@@ -1,1 +1,0 @@
-import{a}from"./chunk-7FVQZLPJ.js";import"./chunk-7HPI5O6W.js";import"./chunk-6WGGOL3E.js";import"./chunk-5WDK3NHK.js";import"./chunk-UTBQ3OEB.js";import"./chunk-G7O5N36H.js";import"./chunk-XSHEGVKF.js";import"./chunk-5KYS3NSE.js";import"./chunk-7NKHXP7L.js";import"./chunk-H4HIF7UY.js";import"./chunk-IPLLTKL5.js";export{a as ProfileSheet};

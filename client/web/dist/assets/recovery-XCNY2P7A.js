@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d,p as e}from"./chunk-7HPI5O6W.js";import"./chunk-G7O5N36H.js";import"./chunk-H4HIF7UY.js";import"./chunk-IPLLTKL5.js";export{c as RecoveryOffer,d as RecoverySheet,e as ReplacedLink,b as hasSavedLink,a as markUnsaved};

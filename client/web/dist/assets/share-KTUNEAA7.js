@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-6WGGOL3E.js";import"./chunk-5WDK3NHK.js";import"./chunk-UTBQ3OEB.js";import"./chunk-G7O5N36H.js";import"./chunk-IPLLTKL5.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};
