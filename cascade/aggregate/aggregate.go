@@ -289,6 +289,8 @@ func (t *Tree) sendPart(u *upstream, send Sender) {
 		p.Round, p.Payload = 0, t.sum
 	case t.merged.round == t.round:
 		p.Complete, p.Payload = t.merged.complete, t.sum
+	case t.wanted <= t.round:
+		return // the parent waits for this node anyway, and the sum of the new round follows
 	default:
 		p.Complete = false
 	}

@@ -29,9 +29,6 @@ func simulated(t *testing.T) (a, b, stranger *node) {
 	for i := range conns {
 		conns[i] = network.NewEndpoint(&net.UDPAddr{IP: net.IP{192, 0, 2, byte(i + 1)}, Port: 1}, simnet.NodeBiDiLinkSettings{Latency: time.Millisecond})
 	}
-	if err := network.Start(); err != nil {
-		t.Fatal(err)
-	}
 	t.Cleanup(func() { network.Close() })
 	ca := certtest.NewCA()
 	return newNodeOn(t, ca, "a", conns[0]), newNodeOn(t, ca, "b", conns[1]), newNodeOn(t, certtest.NewCA(), "f", conns[2])

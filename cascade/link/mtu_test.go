@@ -44,7 +44,6 @@ func TestLinksGoThroughTunnels(t *testing.T) {
 			return e
 		}
 		a, b := end("a", "1.0.0.1"), end("b", "1.0.0.2")
-		network.Start()
 		ctx, stop := context.WithCancel(t.Context())
 		accepted, done := make(chan *link.Link, 1), make(chan error, 3)
 		go func() { done <- b.Run(ctx, func(l *link.Link) { accepted <- l }) }()

@@ -29,7 +29,7 @@ func Register[I, O any](to Registrar, op Operation, handle func(context.Context,
 	}
 	h := huma.Operation{
 		OperationID: op.ID, Method: op.Method, Path: op.Path, Tags: []string{op.Tag}, Summary: op.Summary, Description: op.About,
-		DefaultStatus: op.Status, MaxBodyBytes: int64(cmp.Or(op.BodyMax, BodyMax)) + 1, BodyReadTimeout: bodyTime, RejectUnknownQueryParameters: !op.IgnoresUnknownQuery,
+		DefaultStatus: op.Status, MaxBodyBytes: int64(cmp.Or(op.BodyMax, BodyMax)), BodyReadTimeout: bodyTime, RejectUnknownQueryParameters: !op.IgnoresUnknownQuery,
 		Responses: a.refusals(op, reflect.TypeFor[I]()),
 	}
 	for status, c := range op.Responses {

@@ -3,6 +3,7 @@ package room
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -76,6 +77,9 @@ func (e *PolicyEdit) UnmarshalJSON(data []byte) error {
 	var p Policy
 	var members map[string]any
 	if err := cmp.Or(json.Unmarshal(data, &p), json.Unmarshal(data, &members)); err != nil {
+		if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok { // encoding/json does not add the path to an Unmarshaler's error
+			e.Field = strings.TrimSuffix("policy."+e.Field, ".")
+		}
 		return err
 	}
 	*e = PolicyEdit{}

@@ -67,7 +67,7 @@ func seal(s *State, own crypto.PrivateKey) ([]byte, error) {
 		}
 	}
 	var plain bytes.Buffer
-	zip := gzip.NewWriter(&plain)
+	zip, _ := gzip.NewWriterLevel(&plain, gzip.BestCompression) // the default level leaves base64 uncompressed
 	header, err1 := json.Marshal(wrapped)
 	aead, err2 := newAEAD(key)
 	if err := errors.Join(err1, err2, json.NewEncoder(zip).Encode(s), zip.Close()); err != nil {

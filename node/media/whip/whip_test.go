@@ -432,6 +432,7 @@ func TestSlowBody(t *testing.T) {
 		if status, after := send(3, "v="); status != http.StatusBadRequest || after != bodyTime {
 			t.Errorf("an offer that never ends: %d after %v, want 400 after %v", status, after, bodyTime)
 		}
+		time.Sleep(time.Second) // the server delays closing a connection with unread data
 	})
 }
 
