@@ -14,6 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/access"
 	"rotunda/control/audit"
 	"rotunda/control/delivery"
 	"rotunda/control/people"
@@ -106,6 +107,15 @@ func CommandEntry(action string, id rotunda.RoomID, cmd room.Command) audit.Entr
 func (a *Router) auditAccess(ctx context.Context, action string, in admission) {
 	if c := in.Claims; in.asOperator && a.recentAccess.first(a.cfg.Now(), c.ID+" "+action+" "+string(in.room)) {
 		a.Audit(context.WithValue(ctx, claimsKey{}, c), audit.Entry{Action: action, Room: in.room})
+	}
+}
+
+// AuditPrivateRead records that the operator in ctx reads a part of a room that only its owner may read. It does nothing for other
+// callers, or if the route is not an audited read.
+func (a *Router) AuditPrivateRead(ctx context.Context, id rotunda.RoomID) {
+	c, _ := OptionalClaims(ctx)
+	if x := exchangeOf(ctx); x != nil && x.auditsRead() {
+		a.auditAccess(ctx, x.route.AuditAction(), admission{Holder: access.Holder{Claims: c}, room: id, asOperator: c.Operator})
 	}
 }
 

@@ -60,7 +60,7 @@ func (a *API) removeBannedFrom(ctx context.Context, id rotunda.RoomID, reasons m
 		add(p.User)
 	}
 	if reason, banned := reasons[s.Host]; banned && s.Phase == room.Live { // last, so that the successor is not a banned user
-		removals = append(removals, room.Remove{User: s.Host, Ban: true, Reason: reason})
+		removals = append(removals, room.Remove{User: s.Host, Reason: reason})
 	}
 	for _, cmd := range removals {
 		if _, err := a.cfg.Control.Do(ctx, id, OperatorActor(), cmd); err != nil {

@@ -299,8 +299,12 @@ func (x *exchange) limitCaller() error {
 	return x.refusal(x.Allow(x.route.Rate, x.caller()))
 }
 
+func (x *exchange) auditsRead() bool {
+	return x.route.Audit.when == AuditRead.when && x.r.Method != http.MethodHead
+}
+
 func (x *exchange) auditRead() error {
-	if x.route.Audit.when == AuditRead.when && x.r.Method != http.MethodHead {
+	if x.auditsRead() {
 		x.auditAccess(x.r.Context(), x.route.AuditAction(), x.admitted)
 	}
 	return nil

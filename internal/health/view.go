@@ -74,12 +74,16 @@ func Problem(m rotunda.Member) string {
 // runs without the log counts as missing. So does one that members does not list, because forgetting a node does not remove it from the log.
 func LogRisk(voters []rotunda.NodeID, members []rotunda.Member) string {
 	var missing []string
+	working := 0
 	for _, id := range voters {
-		if !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID == id && m.State != rotunda.Dead && !m.Health.NoLog }) {
+		switch i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == id }); {
+		case i < 0 || members[i].State == rotunda.Dead || members[i].Health.NoLog:
 			missing = append(missing, string(id))
+		case members[i].State != rotunda.Left: // one that has just stopped may be restarting, so it is not reported yet
+			working++
 		}
 	}
-	if len(missing) == 0 || len(voters)-len(missing) != len(voters)/2+1 {
+	if len(missing) == 0 || working != len(voters)/2+1 {
 		return ""
 	}
 	slices.Sort(missing)

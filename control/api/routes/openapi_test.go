@@ -82,7 +82,7 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 		"/v1/operator/bans/{user}": "delete put", "/v1/operator/revocations": "post", "/v1/operator/profiles/{user}": "delete",
 		"/v1/operator/mesh": "get", "/v1/operator/nodes/{node}": "delete", "/v1/operator/nodes/{node}/revoke": "post", "/v1/operator/nodes/{node}/drain": "delete post", "/v1/operator/audit": "get",
 		"/v1/operator/rooms": "get", "/v1/operator/rooms/{room}/trace": "get", "/v1/operator/rooms/{room}/end": "post", "/v1/operator/recordings": "get", "/v1/operator/log/space": "get",
-		"/v1/operator/rooms/{room}/listen": "post", "/v1/operator/rooms/{room}/listen.opus": "get",
+		"/v1/operator/rooms/{room}/listen": "post", "/v1/operator/rooms/{room}/listen.opus": "get", "/v1/operator/users": "get",
 	}
 	got := map[string]string{}
 	for path, item := range doc["paths"].(map[string]any) {

@@ -69,7 +69,7 @@ type (
 	}
 )
 
-// missingError is [people.ErrUnknown] with a message for a terminal.
+// missingError is [people.ErrUnknown] with a message that names what is missing.
 type missingError string
 
 func (e missingError) Error() string { return string(e) }
@@ -110,7 +110,7 @@ func (a *routes) adminHandlers() []admin.Handler {
 		}),
 		AdminUnban.Handle(func(r *http.Request, _ admin.None) (BanResult, error) {
 			user := rotunda.UserID(r.PathValue("user"))
-			err := describeMissing(a.unban(r.Context(), user), string(user)+" is not banned")
+			err := a.unban(r.Context(), user)
 			return BanResult{User: user, Name: a.names(r.Context(), user).of(user)}, err
 		}),
 		AdminEndRoom.Handle(func(r *http.Request, in ReasonRequest) (EndResult, error) {

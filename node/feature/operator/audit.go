@@ -19,8 +19,11 @@ type (
 		Cursor string `query:"cursor" maxLength:"128" doc:"The nextCursor value from the previous page."`
 	}
 	// AuditEntry is an action of an operator.
-	AuditEntry audit.Entry
-	auditBody  struct {
+	AuditEntry struct {
+		audit.Entry
+		RoomTitle string `json:"roomTitle,omitempty" example:"What the tide leaves behind" doc:"The room's current title. Omitted if the room is no longer listed or is restricted to regions."`
+	}
+	auditBody struct {
 		Entries    []AuditEntry `json:"entries" nullable:"false" doc:"The entries, newest first."`
 		NextCursor string       `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
 	}
@@ -31,8 +34,14 @@ func (a *routes) registerAudit() {
 		ID: "listAudit", Method: http.MethodGet, Path: "/v1/operator/audit", Tag: "Operator", Summary: "Read the audit log", NeedsToken: true,
 		About: "Lists the most recent actions of operators on any node, including those that came through an admin port.",
 		Edge:  api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
-	}, func(_ context.Context, in *auditCall) (*api.PageOf[auditBody], error) {
+	}, func(ctx context.Context, in *auditCall) (*api.PageOf[auditBody], error) {
 		some, next, err := api.Page(a.auditEntries(*in), func(e AuditEntry) api.Place { return api.Place{Rank: -e.At.UnixMicro(), ID: e.ID} }, in.Cursor, in.Limit)
+		for i, e := range some {
+			if e.Room != "" && !e.Room.Fenced() {
+				s, _ := a.cfg.Control.Find(ctx, e.Room)
+				some[i].RoomTitle = s.Title
+			}
+		}
 		link := api.NextLink("/v1/operator/audit", map[string]string{"by": in.By, "room": in.Room, "user": in.User}, in.Limit, next)
 		return &api.PageOf[auditBody]{Link: link, Body: auditBody{Entries: some, NextCursor: next}}, err
 	})
@@ -51,7 +60,7 @@ func (a *routes) auditEntries(q auditCall) []AuditEntry {
 			by = api.AdminUser
 		}
 		if matches(q.By, string(by)) && matches(q.Room, string(e.Room)) && matches(q.User, string(e.User)) {
-			all = append(all, AuditEntry(e))
+			all = append(all, AuditEntry{Entry: e})
 		}
 	}
 	slices.SortStableFunc(all, func(x, y AuditEntry) int { return cmp.Or(y.At.Compare(x.At), cmp.Compare(x.ID, y.ID)) }) // the order of cursors

@@ -3,6 +3,7 @@ package operator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"net/http"
@@ -42,6 +43,7 @@ type (
 		Visibility     room.Visibility  `json:"visibility,omitempty" enum:"unlisted,private" example:"unlisted" doc:"The room's visibility. Omitted if it is public or unknown."`
 		Regions        []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"The regions that the room is restricted to. Only nodes there can show its title and names."`
 		Banned         bool             `json:"banned,omitempty" doc:"Whether the reported user, or the host of a reported room, is banned from the mesh."`
+		Recorded       bool             `json:"recorded,omitempty" doc:"Whether the room has ended and still has a recording. Omitted if roomState is."`
 		Related        int              `json:"related" example:"2" doc:"The number of other reports, open or answered, about the same user or, for a reported room, about the same room."`
 		Merged         int              `json:"merged,omitempty" example:"40" doc:"How many other users sent the same report, up to 10,000. They receive its answer too."`
 	}
@@ -133,6 +135,7 @@ func (a *routes) register() {
 	})
 	a.registerOperatorMesh()
 	a.registerOperatorRooms()
+	a.registerUsers()
 	a.registerAudit()
 	a.registerSpace()
 	a.registerBudgets()
@@ -183,7 +186,7 @@ func (a *routes) queued(ctx context.Context, reports []people.Report) []QueuedRe
 		out = append(out, QueuedReport{
 			Report: api.ReportOf(r), By: r.By, ByName: nameOf(r.By, r.ByName), Name: nameOf(r.User, r.Name), Title: cmp.Or(r.Title, s.Title),
 			Host: r.Host, HostName: nameOf(r.Host, r.HostName), Seq: r.Seq, AnsweredBy: r.AnsweredBy, AnsweredByName: names.of(r.AnsweredBy),
-			RoomState: s.State, Visibility: s.Visibility, Regions: fence, Banned: banned[cmp.Or(r.User, r.Host)],
+			RoomState: s.State, Visibility: s.Visibility, Regions: fence, Banned: banned[cmp.Or(r.User, r.Host)], Recorded: a.recorded(s),
 			Merged: merged, Related: merged + max(0, counts[subjectOf(r)]-1),
 		})
 	}
@@ -266,6 +269,7 @@ func (a *routes) bansOf(ctx context.Context, bans []people.BannedUser) []Ban {
 
 // ban bans a user from the mesh and transfers the rooms that they host. Their sessions end because every node rejects
 // their tokens (people.Store.Changed), and each room's home removes them from its stage and queue (RemoveBanned).
+// No room gets a ban of its own, which would outlast this one.
 func (a *routes) ban(ctx context.Context, user rotunda.UserID, reason string) error {
 	by := api.ClaimsOf(ctx).User
 	if user == by {
@@ -280,7 +284,7 @@ func (a *routes) ban(ctx context.Context, user rotunda.UserID, reason string) er
 		if s.Host != user || s.State != room.Live {
 			continue
 		}
-		if _, err := a.cfg.Control.Do(ctx, s.ID, api.OperatorActor(), room.Remove{User: user, Ban: true, Reason: reason}); err != nil {
+		if _, err := a.cfg.Control.Do(ctx, s.ID, api.OperatorActor(), room.Remove{User: user, Reason: reason}); err != nil {
 			a.cfg.Logger.Warn("failed to transfer a banned host's room; it continues until the host times out", "room", s.ID, "error", err)
 		}
 	}
@@ -289,7 +293,11 @@ func (a *routes) ban(ctx context.Context, user rotunda.UserID, reason string) er
 
 func (a *routes) unban(ctx context.Context, user rotunda.UserID) error {
 	e := audit.Entry{Action: "unbanEverywhere", User: user, UserName: a.names(ctx, user).of(user)}
-	return a.Audited(ctx, e, a.cfg.People.Unban(ctx, api.ClaimsOf(ctx).User, user))
+	err := a.cfg.People.Unban(ctx, api.ClaimsOf(ctx).User, user)
+	if errors.Is(err, people.ErrUnknown) && a.cfg.People.Banned(user) {
+		return fmt.Errorf("the ban is an offline decision that the control log does not have yet: %w", people.ErrUnavailable)
+	}
+	return a.Audited(ctx, e, describeMissing(err, string(user)+" is not banned"))
 }
 
 func (a *routes) revoke(ctx context.Context, in *api.BodyOf[revokeBody]) (*api.EmptyResponse, error) {

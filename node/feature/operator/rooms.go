@@ -15,6 +15,7 @@ import (
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
+	"rotunda/node/rooms/trace"
 )
 
 const (
@@ -51,6 +52,12 @@ type (
 		Total      int        `json:"total" example:"12" doc:"The number of rooms on all pages."`
 		NextCursor string     `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
 	}
+	// roomTrace adds to a trace what an operator needs to moderate the room, also after its end.
+	roomTrace struct {
+		trace.Room
+		Host     KnownUser `json:"host,omitzero"` // omitted if the room was erased
+		Recorded bool      `json:"recorded"`
+	}
 	listenTicket struct {
 		URL     string    `json:"url" format:"uri-reference" example:"/v1/operator/rooms/k3v9q7m2x4ab/listen.opus?ticket=eyJhbGciOiJFZERTQSIs" doc:"The room's audio as an Ogg Opus stream, relative to the responding node. It needs no headers, so an audio element can play it."`
 		Expires time.Time `json:"expires" example:"2026-11-23T12:10:00Z" doc:"Until when the URL can be opened. An open stream continues until the operator's token expires."`
@@ -71,17 +78,21 @@ func (a *routes) registerOperatorRooms() {
 	registerConsole(a, api.Operation{
 		ID: "traceRoom", Method: http.MethodGet, Path: "/rooms/{room}/trace", Summary: "Trace a room",
 		About: "Returns the paths of the room's audio, with delay and loss at each hop, in the format of `rotunda trace --json`. The room's " +
-			"listeners is the count that the room shows. A node's listeners counts sessions, including those of speakers and bots." + outside,
+			"listeners is the count that the room shows. A node's listeners counts sessions, including those of speakers and bots. " +
+			"The response also has the room's host, and recorded, which is true if the room has ended and still has a recording." + outside,
 		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, in *api.RoomCall) (*api.BodyOf[any], error) {
-		if _, err := a.Enter(ctx, rotunda.RoomID(in.Room)); err != nil {
+		s, err := a.Enter(ctx, rotunda.RoomID(in.Room))
+		if err != nil {
 			return nil, err
 		}
 		if !a.host.Node.Started() {
 			return nil, fmt.Errorf("the node is starting: %w", api.ErrOverloaded)
 		}
-		trace, err := a.host.Rooms.Trace(ctx, rotunda.RoomID(in.Room))
-		return &api.BodyOf[any]{Body: trace}, err
+		path, err := a.host.Rooms.Trace(ctx, s.ID)
+		summary := s.Summary()
+		host := KnownUser{User: s.Host, Name: summary.HostName, Banned: a.cfg.People.Banned(s.Host)}
+		return &api.BodyOf[any]{Body: roomTrace{path, host, a.recorded(summary)}}, err
 	})
 	registerConsole(a, api.Operation{
 		ID: "getRoomStats", Method: http.MethodGet, Path: "/rooms/{room}/stats", Summary: "Get a room's audience statistics",
@@ -119,6 +130,11 @@ func (a *routes) registerOperatorRooms() {
 	}, func(ctx context.Context, in *api.RoomAnd[*api.ReasonBody]) (*api.EmptyResponse, error) {
 		return &api.EmptyResponse{}, a.takeDown(ctx, rotunda.RoomID(in.Room), in.Body.Text())
 	})
+}
+
+// recorded reports whether a room has ended and has a recording that can be played or taken down.
+func (a *routes) recorded(s room.Summary) bool {
+	return s.Recorded && !s.RecordingExpired(a.cfg.Now(), a.Offers().RecordingKeep())
 }
 
 func (a *routes) takeDown(ctx context.Context, id rotunda.RoomID, reason string) error {

@@ -204,6 +204,42 @@ func TestBanEndsTheHostsRoom(t *testing.T) {
 	}
 }
 
+func TestLiftedBanLeavesNoRoomBan(t *testing.T) {
+	n := newNode(t, "us-east-1", new(eventlog.Memory))
+	ada, bob, olga := apitest.Bearer(t, "ada", nil), apitest.Bearer(t, "bob", nil), apitest.Operator(t)
+	room := n.Room(ada)
+	n.Want(200, "POST", room+"/requests", bob, "{}")
+	n.Want(200, "POST", room+"/requests/bob/approve", ada, "{}")
+	n.Want(204, "PUT", "/v1/operator/bans/ada", olga, "")
+	wantField(t, n, room, bob, "host", "bob")
+	n.Want(204, "DELETE", "/v1/operator/bans/ada", olga, "")
+	n.Want(200, "POST", room+"/requests", ada, "{}")
+	if a := n.Want(404, "DELETE", "/v1/operator/bans/ada", olga, ""); !strings.Contains(fmt.Sprint(a.Body["detail"]), "ada is not banned") {
+		t.Errorf("lifting the ban again: got %s", a.Raw)
+	}
+}
+
+func TestFindUsers(t *testing.T) {
+	n := newNode(t, "us-east-1", new(eventlog.Memory))
+	olga := apitest.Operator(t)
+	named := func(id rotunda.UserID, name string) string {
+		return apitest.Bearer(t, id, func(c *token.Claims) { c.Name = name })
+	}
+	room := n.Room(named("host", "Eve Adams Jr"))
+	n.Want(200, "POST", room+"/requests", named("asks", "Eve Adams"), "{}")
+	n.Want(200, "PATCH", "/v1/profile", named("away", "Eve"), `{"name":"eve adams"}`)
+	n.Want(204, "PUT", "/v1/operator/bans/away", olga, "")
+	for query, want := range map[string]string{
+		"+Eve+Adams": "[map[name:Eve Adams roomTitle:Tides user:asks] map[banned:true name:eve adams user:away] map[name:Eve Adams Jr roomTitle:Tides user:host]]",
+		"host":       "[map[name:Eve Adams Jr roomTitle:Tides user:host]]",
+		"Mallory":    "[]",
+	} {
+		if a := n.Want(200, "GET", "/v1/operator/users?q="+query, olga, ""); fmt.Sprint(a.Body["users"]) != want || a.Body["complete"] != true {
+			t.Errorf("%s: got %v, want %s", query, a.Body, want)
+		}
+	}
+}
+
 func TestRevocationOfOneToken(t *testing.T) {
 	n := newNode(t, "us-east-1", new(eventlog.Memory))
 	bob := apitest.Bearer(t, "bob", nil)

@@ -214,6 +214,9 @@ func (a *routes) Playable(ctx context.Context, id rotunda.RoomID) (*room.State, 
 	if err := a.mayPlay(s, who); err != nil {
 		return nil, err
 	}
+	if s.Recording.Edit.Access == room.AccessPrivate && !s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}) {
+		a.AuditPrivateRead(ctx, s.ID)
+	}
 	return s, nil
 }
 

@@ -297,7 +297,19 @@ func TestReportsWithoutAToken(t *testing.T) {
 		meshtest.WantText(t, "the replay's evidence", olga.Expect(200, "GET", evidencePath(urgent.ID), ""), true, r.title)
 		meshtest.WantText(t, "the page's evidence", olga.Expect(200, "GET", evidencePath(queue.Reports[1].ID), ""), true, owner.ID())
 
+		// Only the access to a private replay is audited.
+		for _, access := range []string{"link", "private"} {
+			owner.Expect(200, "PATCH", api.RoomPath(id, "/recording"), `{"access":"`+access+`"}`)
+			olga.Expect(201, "POST", api.RoomPath(id, "/recording/download-token"), "")
+			meshtest.WantText(t, "the audit log", olga.Expect(200, "GET", "/v1/operator/audit", ""), access == "private", "downloadRecording", r.title)
+		}
+		offersTakedown := func() bool {
+			return strings.Contains(olga.Expect(200, "GET", "/v1/operator/reports", ""), `"recorded":true`) ||
+				strings.Contains(olga.Expect(200, "GET", "/v1/operator/rooms/"+r.id+"/trace", ""), `"recorded":true`)
+		}
+		m.Await("the recording is listed", offersTakedown)
 		olga.Expect(204, "POST", "/v1/operator/rooms/"+r.id+"/takedown", `{"reason":"A threat."}`)
+		m.Await("the recording is no longer listed", func() bool { return !offersTakedown() })
 		owner.Expect(404, "GET", api.RoomPath(id, "/recording.opus"), "")
 		meshtest.WantText(t, "the audit log", olga.Expect(200, "GET", "/v1/operator/audit", ""), true, "takeDownReplay", "A threat.")
 		olga.Expect(200, "POST", "/v1/operator/reports/"+urgent.ID+"/ack", `{}`)

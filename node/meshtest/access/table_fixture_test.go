@@ -126,7 +126,7 @@ var accessBodies = map[string]string{
 // accessQueries are the query strings that refer to the room, for routes that need one.
 var accessQueries = map[string]string{
 	"GET /v1/edges": "room={room}", "GET /v1/edges/regions": "room={room}", "GET /v1/rooms": "externalId={title}", "GET /v1/rooms (search)": "q={title}",
-	"GET /oembed": "url=/r/{room}", "GET /v1/people": "user={user}", "GET ~/rewind.opus": "seconds=5",
+	"GET /oembed": "url=/r/{room}", "GET /v1/people": "user={user}", "GET ~/rewind.opus": "seconds=5", "GET /v1/operator/users": "q={user}",
 }
 
 // request returns a caller's request to a route. In a route, ~ stands for /v1/rooms/{room}.

@@ -152,6 +152,7 @@ func TestLogAway(t *testing.T) {
 		gus := m.Nth(1).Guest("Gus")
 		m.NamedOperator(0).AtNth(1).Do("PUT", "/operator/bans/"+gus.ID(), map[string]any{"reason": "Spam."}, nil, http.StatusNoContent)
 		m.Await("whom the operator bans at one node, the other refuses", func() bool { return refusedToListen(gus.AtNth(2), room) != nil })
+		m.NamedOperator(0).AtNth(1).Do("DELETE", "/operator/bans/"+gus.ID(), nil, nil, http.StatusServiceUnavailable)
 		hush()
 
 		restart()

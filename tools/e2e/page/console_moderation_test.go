@@ -155,3 +155,60 @@ func TestConsoleInFirefox(t *testing.T) {
 	fox.do("visit")
 	sees("Thank you. We have banned this user.")
 }
+
+// TestConsoleTakedown takes a report of a replay that only its owner can play from hearing it to a takedown and a ban, in a public room.
+// It does the same for a private room on the room's screen.
+func TestConsoleTakedown(t *testing.T) {
+	mesh := e2e.StartNode(t)
+	node := mesh.URLs[0]
+	ada, eve, bob := e2e.NewCaller(t, node, "Ada"), e2e.NewCaller(t, node, "Eve"), e2e.NewCaller(t, node, "Bob")
+	var private struct{ ID string }
+	eve.Call("POST", "/v1/rooms", `{"title":"Behind doors", "visibility":"private"}`, http.StatusCreated, &private)
+	hosts := map[string]*e2e.Caller{ada.Room("Night owls"): ada, private.ID: eve}
+	var speakers []func()
+	for id, host := range hosts {
+		host.Call("POST", "/v1/rooms/"+id+"/recording", "", http.StatusOK, nil)
+		speak := e2e.Terminal(t, "speak", node+"/r/"+id, "--token", host.Token, "--tone", "440", "--duration", "6s")
+		speakers = append(speakers, func() {
+			e2e.Until(t, "the host has spoken", func() bool { return len(speak.Ended) > 0 })
+			if host == ada {
+				bob.Call("POST", "/v1/rooms/"+id+"/reports", `{"reason":"Harassment"}`, http.StatusCreated, nil)
+				bob.Call("POST", "/v1/rooms/"+id+"/reports", `{"reason":"Spam or fraud"}`, http.StatusCreated, nil)
+			}
+			host.Call("POST", "/v1/rooms/"+id+"/end", "", http.StatusOK, nil)
+			host.Call("PATCH", "/v1/rooms/"+id+"/recording", `{"access":"private"}`, http.StatusOK, nil)
+		})
+	}
+	olga := openConsole(t, node, e2e.ConsoleOperator(t, mesh))
+	for _, finish := range speakers {
+		finish()
+	}
+	playsAndDeletes := func(screen string) {
+		t.Helper()
+		olga.press("Play the replay")
+		olga.until("plays the replay", `document.querySelector("audio")?.currentTime > 0`, e2e.Patience)
+		olga.checkConsole(screen)
+		olga.press("Take the replay down")
+		olga.confirm("Delete the replay")
+		olga.until("is offered no second takedown", `!document.querySelector("main").textContent.includes("Take the replay down")`, e2e.Patience)
+	}
+	olga.press("Reports")
+	olga.sees(ada.User)
+	playsAndDeletes("report-replay")
+	olga.sees("Spam or fraud")
+	olga.press("Answered")
+	olga.sees("Harassment")
+	olga.press("Ban Ada")
+	olga.confirm("Ban the user")
+	olga.sees("Host is banned")
+
+	olga.press("System")
+	olga.press("Behind doors")
+	playsAndDeletes("room-ended")
+	olga.press("Ban Eve")
+	olga.confirm("Ban the user")
+	olga.sees("Host is banned")
+	olga.press("Audit log")
+	olga.until("finds both plays in the audit log", `["Night owls", "Behind doors"].every((title) => [...document.querySelectorAll("tbody tr")].filter(
+		(row) => row.textContent.includes("Opened a private replay") && row.textContent.includes(title)).length === 1)`, e2e.Patience)
+}

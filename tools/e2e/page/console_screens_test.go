@@ -64,11 +64,12 @@ func TestConsoleRooms(t *testing.T) {
 	olga.press("Audit log")
 	olga.sees("Listened to a room")
 	olga.sees("Ended a room")
+	olga.run(`/Ended a room.*<b>Board<.b> meeting.*eu-west-1/.test(document.querySelector("tbody tr").textContent)`)
 	olga.sees("Olga")
 	olga.checkConsole("audit")
 }
 
-// TestConsoleNodes loses the node that serves the console, continues on another, forgets the lost node and drains a third.
+// TestConsoleNodes loses the node that serves the console and a room's audio, continues on another, forgets the lost node and drains a third.
 func TestConsoleNodes(t *testing.T) {
 	mesh := e2e.StartMesh(t)
 	olga := openConsole(t, mesh.URLs[0], e2e.ConsoleOperator(t, mesh))
@@ -77,19 +78,33 @@ func TestConsoleNodes(t *testing.T) {
 	olga.sees("Voting members that respond: 3 of 3")
 	olga.sees("No recordings")
 	olga.checkConsole("system")
-	olga.press("Mesh")
+	ada := e2e.NewCaller(t, mesh.URLs[1], "Ada")
+	e2e.Terminal(t, "speak", mesh.URLs[1]+"/r/"+ada.Room("Night owls"), "--token", ada.Token, "--tone", "440", "--duration", "5m")
+	olga.press("Rooms")
+	olga.press("Night owls")
+	olga.press("Listen in")
+	olga.confirm("Start listening")
+	olga.sees("You are listening")
 
 	mesh.Kill(t, 0)
+	olga.until("listens at another node", fmt.Sprintf(`(a => a.currentSrc !== "" && !a.currentSrc.startsWith(%q) && a.currentTime > 1 && !a.paused)(document.querySelector("audio"))`,
+		mesh.URLs[0]), e2e.Patience)
+	olga.sees("You are listening")
 	olga.sees("us-east-1 does not respond.")
 	olga.sees("The data on this page is")
 	olga.checkConsole("unreachable")
 	olga.press("Continue on eu-west-1")
+	olga.sees("Live · eu-west-1")
+	olga.sees("From the speakers to the home")
+	olga.press("Mesh")
 	olga.sees("2 of 3")
 	e2e.AwaitLog(t, mesh.URLs[1])
 	olga.clickOn(nodeButton("us-east-1"))
 	olga.press("Forget…")
+	olga.sees("This node stays a member of the control log")
 	olga.confirm("Forget the node")
 	olga.sees("2 of 2")
+	olga.sees("keeps its vote until you run “rotunda remove us-east-1”")
 
 	olga.clickOn(nodeButton("ap-south-1"))
 	olga.press("Drain…")

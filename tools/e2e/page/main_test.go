@@ -31,7 +31,7 @@ var long = []string{
 	// TestFirefox, and the same stories in Chromium.
 	"TestConsoleInFirefox", "TestFirefoxResumesAfterOutage", "TestFirefoxWithoutCookies", "TestPageComfortNoiseInFirefox", "TestWebKit",
 	// TestBadEvening and TestConsoleSignIn.
-	"TestConsoleModeration", "TestPageConsoleWithSixtyNodes", "TestConsoleReportScreens", "TestConsoleRooms", "TestConsoleNodes",
+	"TestConsoleModeration", "TestPageConsoleWithSixtyNodes", "TestConsoleReportScreens", "TestConsoleRooms", "TestConsoleNodes", "TestConsoleTakedown",
 	// TestPageResumesAfterOutage, node/media/httpstream and node/meshtest/audio.
 	"TestPageCatchUpWithoutMediaSource", "TestEmbeddedPlayerReportsAndCatchesUp", "TestPageHTTPPlayerAfterPause", "TestPageAudioMatchesDirectCall",
 	"TestPageCatchUpAfterOutage", "TestPageCatchesUpOnAnIPhone",

@@ -4,7 +4,7 @@ import { absolute, none } from "./format.ts";
 import { useSession } from "./hooks.ts";
 import { usePages } from "./pages.tsx";
 import type { Column } from "./parts.tsx";
-import { Badge, Empty, Loaded, Screen, Table } from "./parts.tsx";
+import { Badge, Empty, Loaded, RoomLink, Screen, Table } from "./parts.tsx";
 
 const actions: Record<string, string> = {
   answerReport: "Answered a report",
@@ -14,6 +14,7 @@ const actions: Record<string, string> = {
   listenIn: "Listened to a room",
   readEvidence: "Opened a report's evidence",
   playEvidence: "Played a report's audio",
+  downloadRecording: "Opened a private replay",
   takeDownReplay: "Took a replay down",
   drainNode: "Drained a node",
   cancelDrain: "Cancelled a drain",
@@ -26,16 +27,19 @@ function describe(action: string): string {
   return actions[action] ?? action.charAt(0).toUpperCase() + action.slice(1).replaceAll(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
 }
 
-function Subject({ entry: { user, userName, room, target } }: { entry: AuditEntry }): JSX.Element {
-  const link = room && <a href={`#/rooms/${room}`}>{room}</a>;
-  if (user)
-    return (
-      <>
-        <bdi translate={false}>{userName || user}</bdi>
-        {userName && <span class="sub">{user}</span>}
-      </>
-    );
-  return <>{link || target || none}</>;
+function Subject({ entry: { user, userName, room, roomTitle, target } }: { entry: AuditEntry }): JSX.Element {
+  if (!user && !room) return <>{target || none}</>;
+  return (
+    <>
+      {user && (
+        <>
+          <bdi translate={false}>{userName || user}</bdi>
+          <span class="sub">{userName && user}</span>
+        </>
+      )}
+      {room && <RoomLink id={room} title={roomTitle} />}
+    </>
+  );
 }
 
 const columns: Array<Column<AuditEntry>> = [
@@ -62,6 +66,7 @@ const columns: Array<Column<AuditEntry>> = [
       </>
     ),
   },
+  { name: "Node", cell: ({ node }) => node },
   { name: "When", kind: "text", cell: ({ at }) => <time dateTime={at}>{absolute(at)}</time> },
 ];
 

@@ -3,11 +3,11 @@ import { useState } from "preact/hooks";
 import type { Ban } from "../client/core/operator.ts";
 import { marked } from "../text/marks.ts";
 import { none } from "./format.ts";
+import { FindUserDialog } from "./find-user.tsx";
 import { useSession } from "./hooks.ts";
 import { usePages } from "./pages.tsx";
 import type { Column } from "./parts.tsx";
-import { ActionDialog, Empty, Field, Loaded, Screen, Table, Time, User } from "./parts.tsx";
-import { banEffect } from "./reports.tsx";
+import { ActionDialog, Empty, Loaded, Screen, Table, Time, User } from "./parts.tsx";
 
 /** Bans lists the users who are banned from the whole mesh. */
 export function Bans(): JSX.Element {
@@ -53,7 +53,7 @@ export function Bans(): JSX.Element {
         {more}
       </div>
       {lifting && <LiftDialog ban={lifting} close={() => setLifting(null)} />}
-      {adding && <BanUserDialog close={() => setAdding(false)} />}
+      {adding && <FindUserDialog close={() => setAdding(false)} />}
     </Screen>
   );
 }
@@ -76,39 +76,7 @@ function LiftDialog({ ban, close }: { ban: Ban; close: () => void }): JSX.Elemen
       run={run}
       close={close}
     >
-      <p class="soft">The user can join rooms again. Bans from individual rooms remain.</p>
-    </ActionDialog>
-  );
-}
-
-/** BanUserDialog bans the given user, or asks for a user ID. */
-export function BanUserDialog({ user: known, close }: { user?: { user: string; name: string }; close: () => void }): JSX.Element {
-  const { api } = useSession();
-  const [user, setUser] = useState(known?.user ?? "");
-  const [reason, setReason] = useState("");
-  const run = async () => {
-    await api.ban(user.trim(), reason.trim());
-    return `${marked(known?.name || user.trim())} is banned.`;
-  };
-  return (
-    <ActionDialog
-      title={
-        known ? (
-          <>
-            Ban <bdi translate={false}>{known.name || known.user}</bdi>?
-          </>
-        ) : (
-          "Ban a user"
-        )
-      }
-      confirm="Ban the user"
-      danger
-      run={run}
-      close={close}
-    >
-      <p class="soft">{banEffect}</p>
-      {!known && <Field label="User ID" required value={user} change={setUser} />}
-      <Field label="Reason for the ban" value={reason} change={setReason} />
+      <p class="soft">The user can join rooms again. Bans that hosts set for their own rooms remain.</p>
     </ActionDialog>
   );
 }

@@ -164,7 +164,7 @@ function CancelDrainDialog({ node, close }: Props): JSX.Element {
   );
 }
 
-function ForgetDialog({ node, close }: Props): JSX.Element {
+function ForgetDialog({ node, mesh, close }: Props): JSX.Element {
   const { api } = useSession();
   const run = async () => {
     await api.forget(node.id);
@@ -173,6 +173,11 @@ function ForgetDialog({ node, close }: Props): JSX.Element {
   return (
     <ActionDialog title={`Forget ${node.id}?`} confirm="Forget the node" danger run={run} close={close}>
       <p class="soft">Do this if the node is gone permanently. It is removed from the list of nodes and its alert resolves. It can still rejoin later.</p>
+      {mesh.log.members.some((member) => member.name === node.id) && (
+        <p class="notice warn">
+          This node stays a member of the control log, where it is listed as not responding. To remove it there too, run <code>rotunda remove {node.id}</code>.
+        </p>
+      )}
     </ActionDialog>
   );
 }

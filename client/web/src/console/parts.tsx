@@ -191,6 +191,18 @@ export function User({ id, name }: { id: string; name?: string | undefined }): J
   );
 }
 
+/** RoomLink links to a room's screen. Titles are not unique, so the ID is always visible. */
+export function RoomLink({ id, title, detail }: { id: string; title?: string | undefined; detail?: string | undefined }): JSX.Element {
+  return (
+    <>
+      <a class="room-link" href={`#/rooms/${id}`}>
+        <bdi>{title || id}</bdi>
+      </a>
+      <span class="sub">{[title && id, detail].filter(Boolean).join(" · ")}</span>
+    </>
+  );
+}
+
 export interface Column<Row> {
   name: string;
   cell: (row: Row) => ComponentChildren;
@@ -349,21 +361,11 @@ export function ActionDialog({
 const lineMax = 280;
 
 /** Field is a labelled input for one line of text. */
-export function Field({
-  label,
-  value,
-  change,
-  required = false,
-}: {
-  label: string;
-  value: string;
-  change: (value: string) => void;
-  required?: boolean;
-}): JSX.Element {
+export function Field({ label, value, change }: { label: string; value: string; change: (value: string) => void }): JSX.Element {
   return (
     <label class="field">
       <span>{label}</span>
-      <input dir="auto" autocomplete="off" maxLength={lineMax} required={required} value={value} onInput={(event) => change(event.currentTarget.value)} />
+      <input dir="auto" autocomplete="off" maxLength={lineMax} value={value} onInput={(event) => change(event.currentTarget.value)} />
     </label>
   );
 }

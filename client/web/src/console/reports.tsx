@@ -1,19 +1,21 @@
 import type { JSX } from "preact";
 import { useId, useState } from "preact/hooks";
 import type { Report } from "../client/core/operator.ts";
-import { marked } from "../text/marks.ts";
-import { Problem } from "../client/core/problem.ts";
 import { EvidencePanel } from "./evidence.tsx";
 import { plural } from "./format.ts";
 import { useSession } from "./hooks.ts";
+import { BanButton, BanDialog, TakedownButton, TakedownDialog } from "./moderate.tsx";
 import { usePages } from "./pages.tsx";
-import { ActionDialog, Badge, Empty, Facts, Field, Loaded, Screen, Time, User } from "./parts.tsx";
-import { explain } from "./session.ts";
+import { ActionDialog, Badge, Empty, Facts, Field, Loaded, RoomLink, Screen, Time, User } from "./parts.tsx";
+import { Replay } from "./replay.tsx";
 
 /** A report that has been open for this long is highlighted. */
 const overdueMs = 3_600_000;
 
 type Action = "answer" | "ban" | "takedown";
+
+/** accusedOf returns the reported user, or the host of a reported room or replay. */
+const accusedOf = ({ user, name = "", host, hostName = "" }: Report) => (user ? { user, name } : { user: host, name: hostName });
 
 /** Reports is the moderation queue. */
 export function Reports({ state }: { state: "open" | "answered" }): JSX.Element {
@@ -58,8 +60,8 @@ export function Reports({ state }: { state: "open" | "answered" }): JSX.Element 
       </Loaded>
       {more}
       {action?.kind === "answer" && <AnswerDialog report={action.report} close={close} />}
-      {action?.kind === "takedown" && <TakedownDialog report={action.report} close={close} />}
-      {action?.kind === "ban" && <BanDialog report={action.report} close={close} />}
+      {action?.kind === "takedown" && <TakedownDialog room={action.report.room} report={action.report} close={close} />}
+      {action?.kind === "ban" && <BanDialog user={accusedOf(action.report)} report={action.report} close={close} />}
     </Screen>
   );
 }
@@ -67,6 +69,7 @@ export function Reports({ state }: { state: "open" | "answered" }): JSX.Element 
 function ReportCard({ report, act }: { report: Report; act: (kind: Action) => void }): JSX.Element {
   const { clock } = useSession();
   const id = useId();
+  const accused = accusedOf(report);
   const overdue = report.open && clock.now - Date.parse(report.at) > overdueMs;
   return (
     <article class="panel report" aria-labelledby={id}>
@@ -85,6 +88,7 @@ function ReportCard({ report, act }: { report: Report; act: (kind: Action) => vo
       </div>
       <Subject report={report} />
       {report.note && <blockquote dir="auto">{report.note}</blockquote>}
+      {report.recorded && <Replay room={report.room} />}
       <EvidencePanel report={report} />
       {report.closedAt && (
         <p>
@@ -98,72 +102,30 @@ function ReportCard({ report, act }: { report: Report; act: (kind: Action) => vo
         <button type="button" class={report.open ? "primary" : "plain"} onClick={() => act("answer")}>
           {report.open ? "Answer…" : "Change the answer…"}
         </button>
-        {!report.user && report.roomState === "live" && (
+        {report.roomState === "live" && (
           <a class="plain" href={`#/rooms/${report.room}`}>
             Inspect the room
           </a>
         )}
-        {report.subject === "replay" && report.open && (
-          <button type="button" class="plain danger-words" onClick={() => act("takedown")}>
-            Take the replay down…
-          </button>
-        )}
-        {report.user && !report.banned && (
-          <button type="button" class="plain danger-words" onClick={() => act("ban")}>
-            <span>
-              Ban <bdi translate={false}>{report.name || report.user}</bdi>…
-            </span>
-          </button>
-        )}
+        {report.recorded && <TakedownButton open={() => act("takedown")} />}
+        {accused.user && !report.banned && <BanButton user={accused} open={() => act("ban")} />}
       </div>
     </article>
   );
 }
 
 function Subject({ report }: { report: Report }): JSX.Element {
-  const room = report.room && (
-    <>
-      <a class="report-room" href={report.subject === "replay" ? `/r/${report.room}` : `#/rooms/${report.room}`}>
-        <bdi>{report.title || report.room}</bdi>
-      </a>
-      <span class="sub">
-        Hosted by <bdi translate={false}>{report.hostName || report.host}</bdi>
-        {report.roomState && ` · ${report.roomState}`}
-      </span>
-    </>
-  );
+  const room = report.room && <RoomLink id={report.room} title={report.title} detail={report.roomState} />;
   const label = { replay: "Reported replay", host: "Reported host page", user: "Reported user", room: "Reported room" };
   return (
     <Facts
       items={{
         [label[report.subject ?? (report.user ? "user" : "room")]]: report.user ? <User id={report.user} name={report.name} /> : room,
         "In the room": report.user && room,
+        Host: !report.user && report.host && <User id={report.host} name={report.hostName} />,
         "Reported by": report.by === "anonymous" ? "A visitor, who receives no answer" : <User id={report.by} name={report.byName} />,
       }}
     />
-  );
-}
-
-/** TakedownDialog deletes the reported replay and answers the report. */
-function TakedownDialog({ report, close }: { report: Report; close: () => void }): JSX.Element {
-  const { api } = useSession();
-  const [reason, setReason] = useState(report.reason);
-  const [answer, setAnswer] = useState("Thank you. We have taken this replay down.");
-  const run = async () => {
-    await api.takeDown(report.room, reason.trim());
-    try {
-      await api.answer(report.id, answer.trim());
-    } catch (error) {
-      throw new Problem(0, `The replay was deleted, but the report is still open. ${explain(error)}`);
-    }
-    return "The replay was deleted, and the report was answered.";
-  };
-  return (
-    <ActionDialog title="Take the replay down?" confirm="Delete the replay" danger run={run} close={close}>
-      <p class="soft">This permanently deletes the recording on every node, and closes the report. Download it first if you may need it.</p>
-      <Field label="Reason, for the audit log" value={reason} change={setReason} />
-      <Field label="Answer to the reporter" value={answer} change={setAnswer} />
-    </ActionDialog>
   );
 }
 
@@ -183,41 +145,3 @@ function AnswerDialog({ report, close }: { report: Report; close: () => void }):
     </ActionDialog>
   );
 }
-
-/** BanDialog bans the reported user. It also answers the report if that is still open. */
-function BanDialog({ report, close }: { report: Report; close: () => void }): JSX.Element {
-  const { api } = useSession();
-  const [reason, setReason] = useState(report.reason);
-  const [answer, setAnswer] = useState("Thank you. We have banned this user.");
-  const name = report.name || report.user;
-  const run = async () => {
-    await api.ban(report.user ?? "", reason.trim());
-    if (!report.open) return `${marked(name ?? "")} is banned.`;
-    try {
-      await api.answer(report.id, answer.trim());
-    } catch (error) {
-      throw new Problem(0, `The user is banned, but the report is still open. ${explain(error)}`);
-    }
-    return `${marked(name ?? "")} is banned, and the report was answered.`;
-  };
-  return (
-    <ActionDialog
-      title={
-        <>
-          Ban <bdi translate={false}>{name}</bdi>?
-        </>
-      }
-      confirm={report.open ? "Ban and answer" : "Ban the user"}
-      danger
-      run={run}
-      close={close}
-    >
-      <p class="soft">{banEffect}</p>
-      <Field label="Reason for the ban" value={reason} change={setReason} />
-      {report.open && <Field label="Answer to the reporter" value={answer} change={setAnswer} />}
-    </ActionDialog>
-  );
-}
-
-export const banEffect =
-  "The user is disconnected from every room and cannot join again until you lift the ban. Rooms that they host pass to a successor. They see the reason.";

@@ -1,25 +1,29 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import type { Trace } from "../client/core/operator.ts";
+import type { MeshNode, Trace } from "../client/core/operator.ts";
 import { Back, Play, Stop } from "../ui/shared/icons.tsx";
 import { Audience } from "./audience.tsx";
-import { BanUserDialog } from "./bans.tsx";
 import { count, loss, millis, none } from "./format.ts";
 import { lossTone } from "./health.ts";
 import { usePoll, useSession } from "./hooks.ts";
+import { BanButton, BanDialog, TakedownButton, TakedownDialog } from "./moderate.tsx";
 import type { Column } from "./parts.tsx";
-import { ActionDialog, Badge, Empty, Field, Loaded, Panel, Screen, Stats, Table, User } from "./parts.tsx";
+import { ActionDialog, Badge, Empty, Facts, Field, Loaded, Panel, Screen, Stats, Table, User } from "./parts.tsx";
 import type { Hop } from "./path.ts";
 import { hops, uplink } from "./path.ts";
 import { Player } from "./player.tsx";
+import { Replay } from "./replay.tsx";
 
 const intervalMs = 3_000;
 const roles: Record<string, string> = { host: "Host", cohost: "Co-host", speaker: "Speaker" };
 
 type Speaker = NonNullable<Trace["stage"]>[number];
 
-/** Room shows one room's audience and the path of its audio, and lets the operator listen to the room or end it. */
-export function Room({ id }: { id: string }): JSX.Element {
+/**
+ * Room shows one room's audience and the path of its audio, and lets the operator listen to the room or end it. others are the nodes that
+ * can replace the console's.
+ */
+export function Room({ id, others }: { id: string; others: MeshNode[] }): JSX.Element {
   const { api } = useSession();
   const polled = usePoll(id, intervalMs, () => api.trace(id));
   const [dialog, setDialog] = useState<"listen" | "end" | null>(null);
@@ -63,17 +67,15 @@ export function Room({ id }: { id: string }): JSX.Element {
       }
       tools={tools}
     >
-      {live && audio && <Player url={audio} />}
+      {live && audio && <Player room={id} url={audio} others={others} />}
       <Loaded polled={polled} what="the room">
         {(trace) =>
           live ? (
             <Path id={id} trace={trace} />
           ) : (
             <>
+              <NotLive trace={trace} />
               {trace.state === "ended" && <Audience id={id} />}
-              <div class="panel">
-                <Empty title={trace.state === "ended" ? "This room has ended" : "This room is not live"}>Only a live room has an audio path.</Empty>
-              </div>
             </>
           )
         }
@@ -85,6 +87,24 @@ export function Room({ id }: { id: string }): JSX.Element {
       )}
       {dialog === "end" && <EndDialog id={id} title={title} close={close} />}
     </Screen>
+  );
+}
+
+/** NotLive shows a scheduled or ended room, and the actions that are still possible. */
+function NotLive({ trace: { room, state, host, recorded } }: { trace: Trace }): JSX.Element {
+  const [dialog, setDialog] = useState<"takedown" | "ban" | null>(null);
+  const close = () => setDialog(null);
+  return (
+    <Panel title={state === "ended" ? "This room has ended" : "This room is not live"} tools={host?.banned && <Badge tone="bad">Host is banned</Badge>}>
+      <Facts items={{ Host: host && <User id={host.user} name={host.name} />, Replay: state === "ended" && !recorded && "None" }} />
+      {recorded && <Replay room={room} />}
+      <div class="actions">
+        {recorded && <TakedownButton open={() => setDialog("takedown")} />}
+        {host && !host.banned && <BanButton user={host} open={() => setDialog("ban")} />}
+      </div>
+      {dialog === "takedown" && <TakedownDialog room={room} close={close} />}
+      {dialog === "ban" && host && <BanDialog user={host} close={close} />}
+    </Panel>
   );
 }
 
@@ -206,7 +226,7 @@ function Stage({ trace }: { trace: Trace }): JSX.Element {
   return (
     <Panel title="From the speakers to the home">
       {stage.length === 0 ? <Empty title="No one is on stage" /> : <Table label="Speakers" columns={columns} rows={stage} id={(speaker) => speaker.user} />}
-      {banning && <BanUserDialog user={banning} close={() => setBanning(null)} />}
+      {banning && <BanDialog user={banning} close={() => setBanning(null)} />}
     </Panel>
   );
 }
@@ -248,7 +268,7 @@ function EndDialog({ id, title, close }: { id: string; title: string; close: () 
       run={run}
       close={close}
     >
-      <p class="soft">The audio stops for all participants. An ended room cannot be reopened.</p>
+      <p class="soft">The audio stops for all participants. An ended room cannot be reopened. The host sees your reason, but not your name.</p>
       <Field label="Reason (optional)" value={reason} change={setReason} />
     </ActionDialog>
   );

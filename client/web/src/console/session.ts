@@ -68,6 +68,11 @@ export class ConsoleSession {
     return { user, name: name || user };
   }
 
+  /** linkAt returns the link that continues this session, on the current screen, at the node with the given base URL. */
+  linkAt(base: string): URL {
+    return new URL(`/console#${new URLSearchParams({ token: this.state.value.token, screen: location.hash.slice(1) })}`, base);
+  }
+
   /** signIn starts a session unless the node refuses the token. */
   async signIn(token: string, messages: Record<string, string> = {}): Promise<void> {
     this.state.set({ token: "", pending: true, refusal: "" });
@@ -105,7 +110,8 @@ export class ConsoleSession {
   #readFragment(): void {
     const fragment = location.hash.slice(1);
     if (!/^(token=|signed-in$|sign-in-)/.test(fragment)) return;
-    history.replaceState(null, "", location.pathname);
+    const screen = new URLSearchParams(fragment).get("screen");
+    history.replaceState(null, "", location.pathname + (screen ? `#${screen}` : ""));
     if (fragment.startsWith("token=")) void this.signIn(tokenIn(fragment));
     else if (fragment === "signed-in") void this.#finishSingleSignOn();
     else this.state.set({ refusal: "Sign-in was not completed. Try again." });

@@ -101,6 +101,8 @@ export function Shell(): JSX.Element {
   );
 }
 
+const othersOf = (mesh?: Mesh) => alternatives(mesh?.nodes ?? [], mesh?.node ?? "").slice(0, alternativesMax);
+
 function screenOf(section: Section, detail: string, mesh: Polled<Mesh>): JSX.Element {
   switch (section) {
     case "mesh":
@@ -108,7 +110,7 @@ function screenOf(section: Section, detail: string, mesh: Polled<Mesh>): JSX.Ele
     case "listening":
       return <ListeningScreen polled={mesh} code={detail} />;
     case "rooms":
-      return detail ? <Room key={detail} id={detail} /> : <Rooms />;
+      return detail ? <Room key={detail} id={detail} others={othersOf(mesh.data)} /> : <Rooms />;
     case "reports":
       return <Reports state={detail === "answered" ? "answered" : "open"} />;
     case "bans":
@@ -120,10 +122,10 @@ function screenOf(section: Section, detail: string, mesh: Polled<Mesh>): JSX.Ele
   }
 }
 
-/** Unreachable says how old the data is, and offers to continue on another node with the same token. */
+/** Unreachable says how old the data is, and offers to continue on another node with the same token and screen. */
 function Unreachable({ mesh: { data, at } }: { mesh: Polled<Mesh> }): JSX.Element {
   const session = useSession();
-  const others = alternatives(data?.nodes ?? [], data?.node ?? "").slice(0, alternativesMax);
+  const others = othersOf(data);
   return (
     <div class="notice bad">
       <strong role="alert">{data?.node ?? "The node"} does not respond.</strong>{" "}
@@ -131,7 +133,7 @@ function Unreachable({ mesh: { data, at } }: { mesh: Polled<Mesh> }): JSX.Elemen
       {others.length > 0 && (
         <div class="tools">
           {others.map(({ id, url }) => (
-            <button key={id} type="button" class="plain slim" onClick={() => location.assign(new URL(`/console#token=${session.state.value.token}`, url))}>
+            <button key={id} type="button" class="plain slim" onClick={() => location.assign(session.linkAt(url))}>
               Continue on {id}
             </button>
           ))}

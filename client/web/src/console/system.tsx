@@ -8,7 +8,7 @@ import type { Polled } from "./hooks.ts";
 import { usePoll, useSession } from "./hooks.ts";
 import { usePages } from "./pages.tsx";
 import type { Column } from "./parts.tsx";
-import { ActionDialog, Badge, Empty, Loaded, Panel, Screen, Table, Time } from "./parts.tsx";
+import { ActionDialog, Badge, Empty, Loaded, Panel, RoomLink, Screen, Table, Time } from "./parts.tsx";
 import { Services } from "./services.tsx";
 import { Space } from "./space.tsx";
 
@@ -206,15 +206,7 @@ const recordingStates: Record<string, [Tone, string]> = {
 };
 
 const recordingColumns: Array<Column<Recording>> = [
-  {
-    name: "Room",
-    cell: ({ room, title }) => (
-      <>
-        <bdi>{title || room}</bdi>
-        {title && <span class="sub">{room}</span>}
-      </>
-    ),
-  },
+  { name: "Room", cell: ({ room, title }) => <RoomLink id={room} title={title} /> },
   {
     name: "Status",
     cell: ({ state }) => {

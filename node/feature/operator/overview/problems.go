@@ -125,7 +125,7 @@ func (m *MeshOverview) availabilityProblems() (problems []MeshProblem) {
 }
 
 func (m *MeshOverview) logProblems() []MeshProblem {
-	var silent []string
+	var silent, forgotten []string
 	var nodes []rotunda.NodeID
 	voters, answering := 0, 0
 	for _, member := range m.Log.Members {
@@ -137,8 +137,12 @@ func (m *MeshOverview) logProblems() []MeshProblem {
 			continue
 		}
 		silent = append(silent, cmp.Or(member.Name, member.Peer))
-		if !m.Log.External && member.Name != "" {
-			nodes = append(nodes, rotunda.NodeID(member.Name))
+		switch id := rotunda.NodeID(member.Name); {
+		case m.Log.External || id == "":
+		case slices.ContainsFunc(m.Nodes, func(n NodeOverview) bool { return n.ID == id }):
+			nodes = append(nodes, id)
+		default:
+			forgotten = append(forgotten, member.Name)
 		}
 	}
 	who := ""
@@ -156,6 +160,9 @@ func (m *MeshOverview) logProblems() []MeshProblem {
 		text := "Control log " + english.Pick(len(silent), "member ", "members ") + who
 		if answering <= voters/2+1 {
 			text += " One more failure would stop the log."
+		}
+		for _, id := range forgotten {
+			text += fmt.Sprintf(" %s is not in the list of nodes, but keeps its vote until you run “rotunda remove %[1]s”.", id)
 		}
 		return []MeshProblem{{Severity: Warning, Kind: "log-degraded", Text: text, Nodes: nodes}}
 	}

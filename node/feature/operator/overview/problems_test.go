@@ -48,6 +48,11 @@ func TestDiagnose(t *testing.T) {
 				"warning: Control log member b-1 does not respond (1 of 3 members). One more failure would stop the log.",
 			}, " b-1",
 		},
+		"forgotten control node": {
+			func(m *MeshOverview, _ *Backlog) { m.Nodes, m.Log.Members[2].Answers = m.Nodes[:3], false },
+			[]string{"warning: Control log member c-1 does not respond (1 of 3 members). One more failure would stop the log. " +
+				"c-1 is not in the list of nodes, but keeps its vote until you run “rotunda remove c-1”."}, "",
+		},
 		"the nodes' own problems": {
 			func(m *MeshOverview, _ *Backlog) {
 				m.Nodes[0].Problems = []problem.Problem{{Kind: problem.Audio, Text: "listeners receive audio with gaps"}}

@@ -108,6 +108,9 @@ export interface Trace {
   /** The nodes that have a problem and did not respond. */
   failed?: Array<{ node: string; region: string; problem: string }>;
   complete: boolean;
+  host?: KnownUser;
+  /** Whether the room has ended and still has a recording. */
+  recorded?: boolean;
 }
 
 export interface TraceNode {
@@ -147,6 +150,7 @@ export interface Report {
   answeredBy?: string;
   answeredByName?: string;
   roomState?: "scheduled" | "live" | "ended";
+  recorded?: boolean;
   /** The number of other reports about the same user or room. */
   related: number;
   closedAt?: string;
@@ -155,6 +159,8 @@ export interface Report {
 }
 
 export type Evidence = Schema<"Evidence">;
+
+export type KnownUser = Schema<"KnownUser">;
 
 export type Ban = Schema<"Ban">;
 
@@ -188,6 +194,9 @@ interface Options {
 
 const segment = encodeURIComponent;
 
+/** urlOf resolves a route, which is below /v1/operator unless it starts with /v1/. */
+const urlOf = (base: string, path: string): string => base + (path.startsWith("/v1/") ? path : `/v1/operator${path}`);
+
 /** OperatorApi calls one node. A refusal rejects with a Problem. Any other error means that the node is unreachable. */
 export class OperatorApi {
   readonly #options: Options;
@@ -213,10 +222,17 @@ export class OperatorApi {
   stats = (room: string): Promise<RoomStats> => this.#callRoom(room, "GET", "/stats");
   endRoom = (room: string, reason: string): Promise<void> => this.#callRoom(room, "POST", "/end", { reason });
 
-  /** listen returns the URL of a room's audio. The node records the request in the audit log. */
-  async listen(room: string): Promise<string> {
-    const { url } = await this.#callRoom<{ url: string }>(room, "POST", "/listen");
-    return new URL(url, this.#roomBases.get(room) ?? this.#options.base).href;
+  /** listen returns the URL of a room's audio at the node with the given base URL. The node records the request in the audit log. */
+  async listen(room: string, base = this.#options.base): Promise<string> {
+    const { url } = await this.#callInRegion<{ url: string }>(room, "POST", `/rooms/${segment(room)}/listen`, undefined, base);
+    return new URL(url, this.#roomBases.get(room) ?? base).href;
+  }
+
+  /** replay returns a URL of a room's recording that is valid for an hour. The node audits the request if the recording is private. */
+  async replay(room: string, format: string): Promise<string> {
+    const path = `/v1/rooms/${segment(room)}/recording`;
+    const { token } = await this.#callInRegion<Schema<"DownloadToken">>(room, "POST", `${path}/download-token`);
+    return urlOf(this.#roomBases.get(room) ?? this.#options.base, `${path}/files/${segment(room)}.${format}?token=${token}`);
   }
 
   reports = (state: "open" | "answered", cursor: string): Promise<Page<Report>> =>
@@ -226,6 +242,7 @@ export class OperatorApi {
   evidenceAudio = (report: Report, clip: string): Promise<Blob> =>
     this.#callInRegion(report.room, "GET", `/reports/${segment(report.id)}/evidence/${segment(clip)}`);
   takeDown = (room: string, reason: string): Promise<void> => this.#callRoom(room, "POST", "/takedown", { reason });
+  findUsers = (q: string): Promise<Schema<"UsersBody">> => this.#call("GET", `/users?${new URLSearchParams({ q })}`);
   bans = (cursor: string): Promise<Page<Ban>> => this.#page("/bans", "bans", { cursor });
   ban = (user: string, reason: string): Promise<void> => this.#call("PUT", `/bans/${segment(user)}`, { reason });
   unban = (user: string): Promise<void> => this.#call("DELETE", `/bans/${segment(user)}`);
@@ -249,8 +266,8 @@ export class OperatorApi {
   }
 
   /** callInRegion makes a request about a room. If the room is restricted to other regions, it repeats the request at a core node there. */
-  async #callInRegion<T>(room: string, method: string, path: string, body?: unknown): Promise<T> {
-    const call = () => this.#call<T>(method, path, body, timeoutMs, this.#roomBases.get(room));
+  async #callInRegion<T>(room: string, method: string, path: string, body?: unknown, first = this.#options.base): Promise<T> {
+    const call = () => this.#call<T>(method, path, body, timeoutMs, this.#roomBases.get(room) ?? first);
     try {
       return await call();
     } catch (error) {
@@ -263,7 +280,7 @@ export class OperatorApi {
   }
 
   async #call<T>(method: string, path: string, body?: unknown, timeout = timeoutMs, base = this.#options.base): Promise<T> {
-    const response = await fetch(`${base}/v1/operator${path}`, {
+    const response = await fetch(urlOf(base, path), {
       method,
       headers: { Authorization: `Bearer ${this.#options.token()}`, ...(body === undefined ? {} : { "Content-Type": "application/json" }) },
       body: body === undefined ? null : JSON.stringify(body),

@@ -1,0 +1,85 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { KnownUser } from "../client/core/operator.ts";
+import { marked } from "../text/marks.ts";
+import { useSession } from "./hooks.ts";
+import { BanDialog } from "./moderate.tsx";
+import { Badge, Dialog, Field, User } from "./parts.tsx";
+import { explain } from "./session.ts";
+
+/** The syntax of a user ID. Many names have it too. */
+const userId = /^[\w.:-]{1,64}$/;
+
+/** FindUserDialog lets the operator choose the user to ban by name or by ID. */
+export function FindUserDialog({ close }: { close: () => void }): JSX.Element {
+  const session = useSession();
+  const [draft, setDraft] = useState("");
+  const [result, setResult] = useState<{ text: string; users?: KnownUser[]; status: string }>();
+  const [chosen, choose] = useState<{ user: KnownUser; unknown: boolean }>();
+  if (chosen) return <BanDialog {...chosen} close={close} />;
+  const text = draft.trim();
+  const find = async (event: Event) => {
+    event.preventDefault();
+    if (text === "") return setResult({ text, status: "Enter a name or a user ID." });
+    setResult({ text, status: "Searching…" });
+    const finish = (status: string, users: KnownUser[]) => setResult((last) => (last?.text === text ? { text, status, users } : last));
+    try {
+      const { users, complete } = await session.api.findUsers(text);
+      const status = users.length === 0 ? "No user with this name or ID was found." : "Choose the user. Names are not unique.";
+      finish(complete ? status : `${status} The list may be incomplete.`, users);
+    } catch (error) {
+      session.failed(error);
+      finish(explain(error), []);
+    }
+  };
+  const { users, status = "" } = result?.text === text ? result : {};
+  return (
+    <Dialog title="Ban a user" close={close}>
+      <form class="form" onSubmit={(event) => void find(event)}>
+        <Field label="Name or user ID" value={draft} change={setDraft} />
+        <p class="soft" role="status">
+          {status}
+        </p>
+        {users && users.length > 0 && (
+          <ul class="found-users">
+            {users.map((user) => (
+              <FoundUser key={user.user} user={user} choose={() => choose({ user, unknown: false })} />
+            ))}
+          </ul>
+        )}
+        <div class="actions">
+          {users && userId.test(text) && !users.some(({ user }) => user === text) && (
+            <button type="button" class="plain" onClick={() => choose({ user: { user: text, name: "" }, unknown: true })}>
+              Use as an ID…
+            </button>
+          )}
+          <button type="submit" class="primary">
+            Find
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}
+
+function FoundUser({ user: { user, name, banned, roomTitle }, choose }: { user: KnownUser; choose: () => void }): JSX.Element {
+  return (
+    <li>
+      <div>
+        <User id={user} name={name} />
+        {roomTitle && (
+          <span class="sub">
+            In <bdi>{roomTitle}</bdi>
+          </span>
+        )}
+      </div>
+      {banned ? (
+        <Badge tone="bad">Banned</Badge>
+      ) : (
+        <button type="button" class="plain slim" onClick={choose}>
+          Ban<span class="hidden"> {marked(`${name} ${user}`)}</span>…
+        </button>
+      )}
+    </li>
+  );
+}
