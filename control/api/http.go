@@ -59,6 +59,12 @@ func (a *Router) Refuse(w http.ResponseWriter, r *http.Request, err error) {
 	WriteProblem(w, r, p)
 }
 
+// StatusOf returns the status with which Refuse responds to err.
+func (a *Router) StatusOf(err error) int {
+	p, _ := problemOf(a.problems, err)
+	return p.Status
+}
+
 // setAPIHeaders lets any origin read a response, and keeps browsers from treating it as anything but data.
 func setAPIHeaders(h http.Header) {
 	share(h)

@@ -20,7 +20,8 @@ type Operation struct {
 
 	Kind  Kind
 	Guard Guard
-	// Refuse responds in place of Router.Refuse if the request exceeds a rate limit or has no acceptable token. It may be nil.
+	// Refuse responds in place of Router.Refuse if the request exceeds a rate limit or has no acceptable token, or if a
+	// private room does not admit the request for a page. It may be nil.
 	Refuse func(http.ResponseWriter, *http.Request, error)
 
 	Status              int     // the status of a successful response; the default is 200

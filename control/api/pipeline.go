@@ -206,7 +206,9 @@ func (x *exchange) checkAdmission() error {
 		return nil
 	}
 	ctx, admitted, err := x.admit(x.r.Context(), &x.route.Operation, x.room, x.credentials)
-	if err != nil {
+	if err != nil && x.route.Kind == Web && x.route.Refuse != nil {
+		return x.refusal(err)
+	} else if err != nil {
 		return x.elsewhereOr(err)
 	}
 	x.admitted, x.r = admitted, x.r.WithContext(access.WithVisitor(ctx, admitted.Visitor))

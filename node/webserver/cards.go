@@ -41,6 +41,7 @@ func (s *server) admittedCardOf(ctx context.Context, id rotunda.RoomID) (preview
 		p, _ := users.Profile(summary.Host)
 		c.Profile = preview.Profile{Bio: p.Bio, Avatar: string(p.Avatar)}
 	}
+	c.Series = summary.Series != ""
 	if summary.StartsAt != nil {
 		c.StartsAt = summary.StartsAt.UTC()
 	}
@@ -69,8 +70,9 @@ func (s *server) replayCard(r *http.Request, id rotunda.RoomID) (preview.Preview
 	if err != nil || !s.Replays.Embeddable(state) {
 		return preview.Preview{}, false
 	}
+	summary := state.Summary()
 	return preview.Preview{
-		Room: id, Title: state.ReplayTitle(), Host: state.Summary().HostName, State: room.Ended, Language: state.Details.Language,
+		Room: id, Title: summary.Title, Host: summary.HostName, State: room.Ended, Language: summary.Language, Series: summary.Series != "",
 		Replay: preview.Replay{Playable: true},
 	}, true
 }

@@ -142,6 +142,7 @@ func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 	s.API.Handle(api.Operation{
 		Method: http.MethodGet, Path: "/embed/{room}", Kind: api.Web, Guard: api.AdmissionOnly,
 		Edge: api.RedirectOrServe, Tokens: api.MediaTokens, Audit: api.NotAudited,
+		Refuse: func(w http.ResponseWriter, r *http.Request, err error) { embeds.Refuse(w, r, s.API.StatusOf(err)) },
 	}, embeds.Player)
 }
 

@@ -28,4 +28,5 @@ class RotundaRoom extends HTMLElement {
   }
 }
 
-customElements.define("rotunda-room", RotundaRoom);
+// A page loads this script once for each copy of the snippet.
+if (!customElements.get("rotunda-room")) customElements.define("rotunda-room", RotundaRoom);

@@ -37,6 +37,11 @@ export class EmbedCaptions {
     return this.#room !== undefined;
   }
 
+  /** follow moves the captions to another connection if they are on. Without one, it turns them off. */
+  follow(room: Room | undefined): void {
+    if (this.on) this.#switch(room);
+  }
+
   /** update shows the button if the room has captions, and lists their languages. */
   update({ captions }: View): void {
     if (!this.#button || !this.#select) return;

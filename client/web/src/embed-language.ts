@@ -12,9 +12,14 @@ export class EmbedLanguage {
   readonly #select = document.querySelector<HTMLSelectElement>("#language");
   #listed = "";
 
-  /** onChange calls listener when the user chooses a language. */
-  onChange(listener: (language: string) => void): void {
-    this.#select?.addEventListener("change", () => listener((this.wanted = this.#select!.value)));
+  /** onChange is called when the user chooses a language. */
+  onChange: ((language: string) => void) | undefined;
+
+  constructor() {
+    this.#select?.addEventListener("change", () => {
+      this.wanted = this.#select!.value;
+      this.onChange?.(this.wanted);
+    });
   }
 
   /** update lists the languages after the original. */
@@ -22,7 +27,7 @@ export class EmbedLanguage {
     const select = this.#select;
     if (!select || languages.join() === this.#listed) return;
     this.#listed = languages.join();
-    if (select.value && !languages.includes(select.value)) this.wanted = "";
+    if (select.value && languages.length > 0 && !languages.includes(select.value)) this.wanted = "";
     select.replaceChildren(select.options[0]!, ...languages.map((tag) => Object.assign(new Option(languageName(tag), tag), { lang: tag })));
     select.value = matchLanguage(languages, this.wanted);
     select.hidden = languages.length === 0;
@@ -33,7 +38,6 @@ export class EmbedLanguage {
    * function gives the index of the channel that plays.
    */
   async attachReplay(audio: HTMLAudioElement, api: RoomApi, original: Recorded): Promise<() => Recorded> {
-    const url = new URL(audio.currentSrc);
     let current = { language: "", index: original };
     let requests = 0;
     const play = async (language: string) => {
@@ -42,6 +46,7 @@ export class EmbedLanguage {
       if (request !== requests) return;
       if (!index) return void (this.#select!.value = current.language);
       const { paused, currentTime } = audio;
+      const url = new URL(audio.currentSrc);
       if (language) url.searchParams.set("lang", language);
       else url.searchParams.delete("lang");
       audio.src = url.href;
@@ -50,7 +55,7 @@ export class EmbedLanguage {
       if (!paused) audio.play().catch(() => undefined); // the element's own controls show a failure
     };
     this.update(current.index.languages);
-    this.onChange((language) => void play(language));
+    this.onChange = (language) => void play(language);
     if (this.#select?.value) await play(this.#select.value);
     return () => current.index;
   }

@@ -1,28 +1,86 @@
 // The replay of the embedded player (see embed.ts).
 import { countPlay } from "./client/core/plays.ts";
+import { Problem } from "./client/core/problem.ts";
+import type { Recorded } from "./client/core/recorded.ts";
 import { placeOfMoment, placeOfPassage } from "./client/core/recorded.ts";
 import type { RoomApi } from "./client/core/room-api.ts";
-import { isApple } from "./client/media/platform.ts";
 import { replayFormats } from "./client/media/replay-formats.ts";
 import type { EmbedLanguage } from "./embed-language.ts";
 
-/** attachReplay plays the moment or passage that the URL selects, and offers the recording's languages. unplayable is the message for a failure. */
-export async function attachReplay(audio: HTMLAudioElement, api: RoomApi, languages: EmbedLanguage, unplayable: string): Promise<void> {
-  countPlay(audio, api);
-  const reloads = isApple() && (await reorderSources(audio, api));
-  // All sources fail if the room was not recorded, or if the browser plays none of the formats that the node has.
-  const fail = () =>
-    api.recorded().then(
-      () => audio.replaceWith(Object.assign(document.createElement("p"), { textContent: unplayable })),
-      () => audio.remove(),
-    );
-  audio.lastElementChild?.addEventListener("error", () => void fail());
-  if (!reloads && audio.networkState === HTMLMediaElement.NETWORK_NO_SOURCE && audio.currentSrc !== "") void fail(); // it failed before this script ran
+const files = { opus: "recording.opus", m4a: "recording.m4a", mp3: "recording/files/replay.mp3" };
 
-  const start = async () => {
-    const original = await api.recorded();
+interface Options {
+  api: RoomApi;
+  languages: EmbedLanguage;
+  words: Record<"unsupported" | "refused", string>;
+  /** urlOf returns the URL of one of the room's files at the current node. */
+  urlOf: (file: string) => string;
+  /** failed is called when playback fails, which may mean that the node or the replay is gone. */
+  failed: () => void;
+}
+
+/** EmbedReplay plays the moment or passage that the URL selects, and offers the recording's languages. */
+export class EmbedReplay {
+  readonly #place = document.querySelector<HTMLElement>("#replay")!;
+  readonly #options: Options;
+  #audio: HTMLAudioElement | undefined; // set while the replay is shown or loads
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  get playing(): boolean {
+    return this.#audio?.paused === false;
+  }
+
+  /** show shows the replay. If the node has changed or playback has failed, it loads the audio again and keeps the position. */
+  show(): void {
+    const audio = this.#audio;
+    if (!audio) return void this.#load();
+    if (audio.currentSrc === "") return;
+    const { origin, pathname, search } = new URL(audio.currentSrc);
+    const current = new URL(this.#options.urlOf("")).origin;
+    if (origin === current && !audio.error) return;
+    const { currentTime, paused } = audio;
+    audio.src = current + pathname + search;
+    audio.currentTime = currentTime;
+    if (!paused) audio.play().catch(() => undefined); // the element's own controls show a failure
+  }
+
+  hide(): void {
+    if (!this.#audio) return;
+    this.#audio.pause();
+    this.#audio = undefined;
+    this.#place.replaceChildren();
+    this.#options.languages.update();
+  }
+
+  async #load(): Promise<void> {
+    const { api, words, urlOf, failed } = this.#options;
+    const audio = Object.assign(document.createElement("audio"), { controls: true, preload: "metadata" });
+    const say = (textContent: string) => this.#audio === audio && this.#place.replaceChildren(Object.assign(document.createElement("p"), { textContent }));
+    this.#audio = audio;
+    const index = await api.recorded().catch((error: unknown) => {
+      if (error instanceof Problem && error.final) say(words.refused);
+      if (this.#audio === audio) this.#audio = undefined; // the next call of show tries again
+    });
+    if (!index || this.#audio !== audio) return;
+    audio.append(...replayFormats(index.mp3Ready).map((format) => Object.assign(document.createElement("source"), { src: urlOf(files[format]) })));
+    if (!audio.lastElementChild) return void say(words.unsupported);
+    audio.lastElementChild.addEventListener("error", () => say(words.unsupported)); // the node has none of the formats that this browser plays
+    this.#place.replaceChildren(audio);
+    countPlay(audio, api);
+    // Only one failure is reported until the audio plays again, because show retries.
+    const watch = () => audio.addEventListener("error", failed, { once: true });
+    audio.addEventListener("playing", watch);
+    watch();
+    audio.addEventListener("loadedmetadata", () => void this.#start(audio, index), { once: true });
+  }
+
+  async #start(audio: HTMLAudioElement, original: Recorded): Promise<void> {
+    if (this.#audio !== audio) return;
     audio.currentTime = placeOfPassage(original, location.search)?.from ?? placeOfMoment(original, location.search);
-    const playing = await languages.attachReplay(audio, api, original);
+    const playing = await this.#options.languages.attachReplay(audio, this.#options.api, original);
     let before = audio.currentTime;
     audio.addEventListener("seeking", () => (before = audio.currentTime));
     audio.addEventListener("timeupdate", () => {
@@ -33,22 +91,5 @@ export async function attachReplay(audio: HTMLAudioElement, api: RoomApi, langua
       }
       before = audio.currentTime;
     });
-  };
-  const loaded = () => void start().catch(() => undefined); // without the recording's index, the whole original plays
-  if (audio.readyState) loaded();
-  else audio.addEventListener("loadedmetadata", loaded, { once: true });
-}
-
-/** reorderSources replaces the page's sources with those that this browser prefers, and reports whether it has. */
-async function reorderSources(audio: HTMLAudioElement, api: RoomApi): Promise<boolean> {
-  const index = await api.recorded().catch(() => null);
-  const sources = [...audio.querySelectorAll("source")];
-  const preferred = replayFormats(index?.mp3Ready).flatMap((format) => sources.filter(({ src }) => new URL(src).pathname.endsWith(`.${format}`)));
-  if (!index || preferred.length === 0) return false;
-  const { paused } = audio;
-  for (const source of preferred) source.removeAttribute("type");
-  audio.replaceChildren(...preferred);
-  audio.load();
-  if (!paused) audio.play().catch(() => undefined); // the element's own controls show a failure
-  return true;
+  }
 }

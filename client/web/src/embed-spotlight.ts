@@ -4,7 +4,7 @@ import type { View } from "./client/client.ts";
 let shown = "";
 
 /** showSpotlight shows what the host shows to everyone. */
-export function showSpotlight({ questions, poll }: View): void {
+export function showSpotlight({ questions, poll }: Pick<View, "questions" | "poll">): void {
   const section = document.querySelector<HTMLElement>("#spotlight");
   const question = questions?.current;
   const content = JSON.stringify([question, poll]);

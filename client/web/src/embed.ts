@@ -1,13 +1,15 @@
 // The script of the embedded player (node/webserver/embedding). It works in a sandboxed iframe, without an origin or storage.
 import type { Room, RoomState, View } from "./client/client.ts";
 import { connect } from "./client/client.ts";
-import { Api } from "./client/core/api.ts";
-import { placeOf } from "./client/core/place.ts";
+import { isPrivate, placeOf } from "./client/core/place.ts";
+import { Problem } from "./client/core/problem.ts";
 import { setsVolume, playsLive } from "./client/media/platform.ts";
 import type { CaptionWords } from "./embed-captions.ts";
 import { EmbedCaptions } from "./embed-captions.ts";
+import type { Card } from "./embed-card.ts";
+import { CardSource, inLocalTime, localTime } from "./embed-card.ts";
 import { EmbedLanguage } from "./embed-language.ts";
-import { attachReplay } from "./embed-replay.ts";
+import { EmbedReplay } from "./embed-replay.ts";
 import { showSpotlight } from "./embed-spotlight.ts";
 
 /**
@@ -15,42 +17,90 @@ import { showSpotlight } from "./embed-spotlight.ts";
  * popular page can have very many of them.
  */
 const pollMs = 15_000;
-/** When a room starts or ends, its players reload at random times within this window. */
-const reloadJitterMs = 10_000;
+/** When a room ends, its connected players ask for the replay at random times within this window. */
+const endJitterMs = 10_000;
 /** How many names fit in the status line. */
 const namesMax = 6;
 
-const { room: id = "", state: shown = "", words = "{}" } = document.body.dataset;
+const { room: id = "", card: first = "{}", words = "{}" } = document.body.dataset;
 const says = JSON.parse(words) as CaptionWords &
-  Record<"listen" | "pause" | "delayed" | "bot" | "voices" | "attendance" | "noInterpreter" | "unsupported", string>;
-const own = new URL(location.href).origin; // in a sandbox location.origin is "null"
+  Record<"listen" | "pause" | "delayed" | "bot" | "voices" | "attendance" | "noInterpreter" | "unsupported" | "locked" | "refused" | "next" | "ended", string>;
 const place = placeOf(location.href);
 const mediaSession = new URLSearchParams(location.search).get("media-session") !== "false";
-const node = new Api({ base: () => own, key: () => place.invitation, token: () => place.token ?? undefined });
+const source = new CardSource(location.href, id);
+const heading = document.querySelector("h1");
+const link = document.querySelector<HTMLAnchorElement>("#open");
+const controls = document.querySelector<HTMLElement>("#controls");
 const button = document.querySelector("button");
 const status = document.querySelector<HTMLElement>("[role=status]");
 const goLive = document.querySelector<HTMLButtonElement>("#go-live");
 const volume = document.querySelector<HTMLInputElement>("input[type=range]");
-/** The room's description from the node. The host's name in it is between isolates, and must not be translated. */
-const described = (status?.textContent ?? "").split(/[\u2068\u2069]/);
-const describe = () => status?.replaceChildren(...described.map((part, i) => (i % 2 === 1 ? named(part, false) : part)));
-describe();
 
 const captions = new EmbedCaptions(says, open, () => playing || stop());
 const languages = new EmbedLanguage();
+const access = new URLSearchParams(isPrivate(id) ? { ...(place.invitation && { key: place.invitation }), ...(place.token && { token: place.token }) } : {});
+const replay = new EmbedReplay({
+  api: source.api.of(id),
+  languages,
+  words: says,
+  urlOf: (file) => `${source.base}/v1/rooms/${id}/${file}?${access}`.replace(/\?$/, ""),
+  failed: () => void poll(),
+});
 
+let card = JSON.parse(first) as Card;
+let next = ""; // when the next occurrence of an ended room starts, if there is one
 let room: Room | undefined; // open during playback and while captions are on
 let playing = false; // the user has started playback
 let wasLive = false; // room has played since the last call to play
 
+/** describe shows the room's status. The host's name in it is between isolates, and must not be translated. */
+function describe(): void {
+  const parts = card.status.split(/[\u2068\u2069]/).map((part, i) => (i % 2 === 1 ? named(part, false) : inLocalTime(part)));
+  if (next && card.state === "ended") parts.push(` · ${says.next.replace("{}", localTime(next))}`);
+  const text = parts.map((part) => (typeof part === "string" ? part : part.textContent)).join("");
+  if (status?.textContent !== text || status.querySelector("strong")) status?.replaceChildren(...parts); // screen readers announce every change
+}
+
+function showTitle(title: string): void {
+  if (heading && heading.textContent !== title) document.title = heading.textContent = title;
+}
+
+/** render shows a card, with the controls that its state allows. */
+function render(current: Card): void {
+  const ends = card.state === "live" && current.state !== "live";
+  card = current;
+  if (ends) {
+    captions.follow(undefined);
+    stop();
+    showSpotlight({});
+    languages.update();
+  }
+  showTitle(card.title);
+  if (link) Object.assign(link, { href: card.link, hidden: card.link === "" });
+  if (controls) controls.hidden = card.state !== "live";
+  if (card.playable) replay.show();
+  else replay.hide();
+  if (!playing) describe();
+}
+
 /** open returns the room, and connects to it if necessary. */
 function open(): Room {
   if (room) return room;
+  const { base } = source;
   // The player cannot speak, so a private room's token must not put its user on stage.
-  const opened = connect(`${own}/r/${id}${location.search}`, { applyRole: false, catchUp: true, mediaSession, language: languages.wanted });
+  const opened = connect(`${base}/r/${id}${location.search}`, { applyRole: false, catchUp: true, mediaSession, language: languages.wanted });
   room = opened;
   opened.setVolume(volume?.valueAsNumber ?? 1);
-  opened.on("change", show);
+  opened.on("change", (state) => room === opened && show(state));
+  languages.onChange = (language) => room?.setLanguage(language);
+  // The client fails over only once it has reached a node, and this one may have failed since the last poll.
+  void source.card().then(() => {
+    if (room !== opened || source.base === base || opened.state.room) return;
+    room = undefined;
+    opened.close();
+    captions.follow(open());
+    if (playing) play(open());
+  });
   return opened;
 }
 
@@ -60,9 +110,17 @@ function play(opened: Room): void {
   wasLive = opened.state.phase === "live";
   opened.listen().catch((error: unknown) => {
     if (room !== opened || !playing || (error instanceof DOMException && error.name === "AbortError")) return; // it was stopped in the meantime
+    const locked = opened.state.room?.locked ?? card.locked;
     stop();
-    if (status) status.textContent = !playsLive() ? says.unsupported : error instanceof Error ? error.message : String(error);
+    if (status) status.textContent = explain(error, locked);
   });
+}
+
+function explain(error: unknown, locked: boolean): string {
+  if (!playsLive()) return says.unsupported;
+  if (locked) return says.locked;
+  if (error instanceof Problem && error.final) return says.refused;
+  return error instanceof Error ? error.message : String(error);
 }
 
 /** stop stops playback. It also disconnects, unless captions are on. */
@@ -78,17 +136,21 @@ function stop(): void {
   describe();
 }
 
-/** update shows the current question and poll, and offers the room's captions and audio languages. */
+/** update shows a live room's title, question and poll, and offers the room's captions and audio languages. */
 function update(view: View): void {
+  showTitle(view.title);
   showSpotlight(view);
   captions.update(view);
   languages.update(view.interpretation?.languages);
 }
 
 /** show lists the people on stage and highlights the active speakers. */
-function show({ phase, people, bots, channels, language, needsTap, delayed, behind, room: view }: RoomState): void {
+function show({ phase, gone, people, bots, channels, language, needsTap, delayed, behind, room: view }: RoomState): void {
   if (!room || !button || !status) return;
-  if (view && view.state !== shown) return reload();
+  if (view?.state === "ended" || gone === "unknown" || gone === "erased") {
+    render({ ...card, state: "ended", status: gone ? says.refused : says.ended });
+    return void setTimeout(() => void poll(), Math.random() * endJitterMs);
+  }
   if (view) update(view);
   if (goLive) goLive.hidden = behind === 0;
   if (!playing) return;
@@ -124,25 +186,33 @@ function named(name: string, speaking: boolean): HTMLElement {
   return element;
 }
 
-/** reload reloads the player after the room has started or ended. */
-function reload(): void {
-  room?.close();
-  room = undefined;
-  stop();
-  setTimeout(() => location.reload(), Math.random() * reloadJitterMs);
+/** poll brings the player up to date while it is not connected. It keeps what is shown if no node responds. */
+async function poll(): Promise<void> {
+  if (room?.state.room || (document.visibilityState === "hidden" && !replay.playing)) return;
+  const liveView = async () => (card.state === "live" ? source.api.room(id).catch(() => undefined) : undefined);
+  let view = await liveView();
+  if (view?.state !== "live" || Boolean(view.locked) !== card.locked) {
+    const current = await source.card();
+    if (current) render(current);
+    view = await liveView();
+  }
+  await complete(view);
 }
 
-/** poll checks the room's state while the player is not connected. */
-async function poll(): Promise<void> {
-  if (room || document.visibilityState === "hidden") return;
-  try {
-    const view = await node.room(id);
-    update(view);
-    if (view.state !== shown) location.reload();
-  } catch {
-    // the next poll retries
-  }
+/** complete adds what the card lacks. */
+async function complete(view: View | undefined): Promise<void> {
+  if (view?.state === "live" && card.state === "live") update(view);
+  if (card.state !== "") void source.learn();
+  if (card.state !== "ended" || !card.series) return;
+  const series = await source.api
+    .of(id)
+    .next()
+    .catch(() => undefined);
+  if (series) next = series.next?.startsAt ?? "";
+  describe();
 }
+
+render(card);
 
 /** WordPress blocks links in embeds, so its script (wp-embed.js) must be asked to open them. */
 const secret = /secret=([\w-]+)/.exec(location.hash)?.[1];
@@ -150,10 +220,10 @@ const post = (message: string, value: string | number) => parent.postMessage({ m
 if (secret !== undefined) {
   post("height", Math.max(document.documentElement.scrollHeight, 160));
   document.addEventListener("click", (event) => {
-    const link = event.target instanceof Element ? event.target.closest("a") : null;
-    if (!link) return;
+    const clicked = event.target instanceof Element ? event.target.closest("a") : null;
+    if (!clicked) return;
     event.preventDefault();
-    post("link", link.href);
+    post("link", clicked.href);
   });
 }
 
@@ -164,14 +234,7 @@ button?.addEventListener("click", () => {
 goLive?.addEventListener("click", () => room?.goLive());
 if (!setsVolume()) volume?.remove();
 volume?.addEventListener("input", () => room?.setVolume(volume.valueAsNumber));
-languages.onChange((language) => room?.setLanguage(language));
-if (shown === "ended") {
-  const recorded = document.querySelector("audio");
-  if (recorded) void attachReplay(recorded, node.of(id), languages, says.unsupported);
-} else setInterval(() => void poll(), pollMs);
-// The page does not say whether the room has captions or interpretation, and a user who needs them should not wait for the first poll.
-if (shown === "live")
-  void node.room(id).then(
-    (view) => update(view),
-    () => undefined,
-  );
+setInterval(() => void poll(), pollMs);
+document.addEventListener("visibilitychange", () => void poll());
+// The card does not say whether a live room has captions or interpretation, and a user who needs them should not wait for the first poll.
+void (card.state === "live" ? poll() : complete(undefined));

@@ -8,9 +8,6 @@
 package embedding
 
 import (
-	"bytes"
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"html/template"
@@ -18,7 +15,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 
 	"rotunda"
 	"rotunda/control/room"
@@ -49,74 +45,12 @@ type Config struct {
 // Server serves the embedded player and its oEmbed description. It is immutable.
 type Server struct{ Config }
 
-// Player serves the player for the room named by the path value {room}.
-func (s Server) Player(w http.ResponseWriter, r *http.Request) {
-	id, access := rotunda.RoomID(r.PathValue("room")), url.Values{}
-	if id.Private() && s.Admitted != nil {
-		s.Look = s.Admitted
-		for _, name := range []string{"key", "token"} {
-			if value := r.URL.Query().Get(name); value != "" {
-				access.Set(name, value)
-			}
-		}
-	}
-	c, ok := s.find(r, id)
-	if !ok {
-		http.NotFound(w, r)
-		return
-	}
-	text := wordsOf(c.Language)
-	textJSON, err := json.Marshal(text)
-	if err != nil {
-		panic(err) // a struct of strings always marshals
-	}
-	link, query := s.URL+"/r/"+string(c.Room), ""
-	if passage := passageQuery(r.URL.Query()); passage != "" && c.Replay.Playable {
-		c, link = c.AsPassage(0), link+passage
-	}
-	if len(access) > 0 {
-		link, query = link+"#"+access.Encode(), "?"+access.Encode()
-	}
-	css := style + s.Brand.CSS()
-	var b bytes.Buffer
-	if err := page.Execute(&b, struct {
-		preview.Preview
-		Link, Status, Open, WordsJSON string
-		Live, Over                    bool
-		Words                         words
-		Brand                         brand.Brand
-		Style                         template.CSS
-		Access                        template.URL // query string that grants access to a private room, including the '?'
-	}{c, link, c.Describe(), c.Invite(), string(textJSON), c.State == room.Live, c.State == room.Ended && !c.Cancelled, text, s.Brand, template.CSS(css), template.URL(query)}); err != nil {
-		http.Error(w, "", http.StatusInternalServerError)
-		return
-	}
-	h := w.Header()
-	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Cache-Control", "no-cache")
-	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Referrer-Policy", "no-referrer")
-	// A sandboxed page has an opaque origin that 'self' may not match, so the policy also lists our URLs.
-	h.Set("Content-Security-Policy", "default-src 'none'; script-src 'self' "+s.scriptSources()+"; style-src 'sha256-"+hashOf(css)+"'; img-src 'self' "+s.URL+"; "+
-		"media-src 'self' blob: https: http:; connect-src 'self' https: http: wss: ws:; "+
-		"base-uri 'none'; form-action 'none'; frame-ancestors "+strings.Join(s.Pages, " "))
-	http.ServeContent(w, r, "", noTime, bytes.NewReader(b.Bytes()))
-}
-
 // passageQuery returns the query string of the passage that a link's query selects, or "".
 func passageQuery(query url.Values) string {
 	if passage, ok := preview.PassageOf(query); ok {
 		return passage.Query()
 	}
 	return ""
-}
-
-// scriptSources returns the origins under which the embed may have been loaded.
-func (s Server) scriptSources() string {
-	if node := strings.TrimSuffix(s.NodeURL, "/"); node != "" && node != s.URL {
-		return s.URL + " " + node
-	}
-	return s.URL
 }
 
 func (s Server) look(id rotunda.RoomID) (preview.Preview, bool) {
@@ -216,9 +150,3 @@ const playerTags = `    <meta name="twitter:player" content="%s" />
     <meta name="twitter:player:width" content="%d" />
     <meta name="twitter:player:height" content="%d" />
 `
-
-// hashOf returns the hash by which a Content-Security-Policy allows an inline style.
-func hashOf(css string) string {
-	sum := sha256.Sum256([]byte(css))
-	return base64.StdEncoding.EncodeToString(sum[:])
-}

@@ -17,7 +17,9 @@ const node = "https://fra-1.example.org"
 // newHandler returns the routes of a node that allows the given origins to embed its rooms.
 func newHandler(pages ...string) http.Handler {
 	rooms := map[rotunda.RoomID]preview.Preview{
-		"tides": {Room: "tides", Title: `Tides & "<b>salt"`, Host: "Ada", State: room.Live, Language: "es"}, "over": {Room: "over", Title: "Over", State: room.Ended},
+		"tides":  {Room: "tides", Title: `Tides & "<b>salt"`, Host: "Ada", State: room.Live, Language: "es"},
+		"locked": {Room: "locked", State: room.Live, Locked: true}, "silent": {Room: "silent", State: room.Ended},
+		"over":  {Room: "over", Title: "Over", State: room.Ended, Replay: preview.Replay{Playable: true}},
 		"later": {Room: "later", Title: "Later", State: room.Scheduled}, "off": {Room: "off", Title: "Off", State: room.Ended, Cancelled: true},
 	}
 	s := Server{Config{URL: node, Pages: pages, Look: func(id rotunda.RoomID) (preview.Preview, bool) { c, ok := rooms[id]; return c, ok }}}
@@ -67,13 +69,40 @@ func TestPlayer(t *testing.T) {
 	if body := get(h, "/embed/off").Body.String(); strings.Contains(body, "<audio") || !strings.Contains(body, ">Cancelled<") {
 		t.Errorf("a cancelled room must say so and have no player:\n%s", body)
 	}
-	if a := get(h, "/embed/later"); strings.Contains(a.Body.String(), "<audio") {
-		t.Error("there is a player for a room that has not begun")
+	for _, path := range []string{"/embed/later", "/embed/locked", "/embed/silent"} {
+		if a := get(h, path); strings.Contains(a.Body.String(), "<audio") {
+			t.Errorf("%s has a player although nothing can be played", path)
+		}
 	}
 	for path, h := range map[string]http.Handler{"/embed/none": h, "/embed/tides": newHandler(), "/embed/unlisted": newHandler(), "/oembed?url=" + node + "/r/tides": newHandler(), "/oembed?url=" + node + "/r/none": h, "/oembed": h} {
 		if a := get(h, path); a.Code != http.StatusNotFound {
 			t.Errorf("%s: got status %d, want 404", path, a.Code)
 		}
+	}
+}
+
+// A refusal is a sentence that the allowed origins can show, and the script gets the same card as JSON.
+func TestRefusalAndCard(t *testing.T) {
+	const sentence = "Ce salon n’est pas disponible."
+	for _, c := range []struct {
+		h                    http.Handler
+		path, accept         string
+		status               int
+		body, header, suffix string
+	}{
+		{newHandler("https://blog.example.org"), "/embed/none", "text/html", 404, `role="status">` + sentence, "Content-Security-Policy", "ancestors https://blog.example.org"},
+		{newHandler(), "/embed/tides", "text/html", 404, `role="status">` + sentence, "Content-Security-Policy", "ancestors *"},
+		{newHandler("*"), "/embed/none", "application/json", 404, `{"state":"","title":"","status":"` + sentence, "Access-Control-Allow-Origin", "*"},
+		{newHandler("*"), "/embed/over", "application/json", 200, `{"state":"ended","title":"Over","status":"Listen"`, "Access-Control-Allow-Origin", "*"},
+	} {
+		r, a := httptest.NewRequest("GET", c.path, nil), httptest.NewRecorder()
+		r.Header = http.Header{"Accept": {c.accept}, "Accept-Language": {"de-CH, fr;q=0.9, en;q=0.8"}}
+		if c.h.ServeHTTP(a, r); a.Code != c.status || !strings.Contains(a.Body.String(), c.body) || !strings.HasSuffix(a.Header().Get(c.header), c.suffix) {
+			t.Errorf("%s as %s: got %d %v\n%s", c.path, c.accept, a.Code, a.Header(), a.Body)
+		}
+	}
+	if body := get(newHandler(), "/embed/tides").Body.String(); strings.Contains(body, "<script") {
+		t.Error("while embedding is off, any origin may show the page, so it must not load the room later")
 	}
 }
 

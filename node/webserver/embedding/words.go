@@ -28,6 +28,11 @@ type words struct {
 	Spotlight     string `json:"-"`
 	Unsupported   string `json:"unsupported"`
 	GoLive        string `json:"-"`
+
+	Unavailable string `json:"-"`
+	Locked      string `json:"locked"`
+	Refused     string `json:"refused"`
+	Next        string `json:"next"` // {} stands for a date and time
 }
 
 // english is the fallback for languages without a translation.
@@ -37,6 +42,10 @@ var english = words{
 	"Captions", "Caption language", "Volume", "Terms", "Privacy", "Contact", "Audio language", "Original audio", "No interpreter on air",
 	"Current question and poll", "This browser cannot play the audio.",
 	"Skip to live",
+	"This room is not available. It may be private, or its link may be wrong.",
+	"The room is locked, so new listeners cannot join.",
+	"You cannot listen here. Open the room to learn why.",
+	"Next: {}",
 }
 
 // translations holds the labels in the web client's other languages, by primary language subtag.
@@ -48,6 +57,10 @@ var translations = map[string]words{
 		"Idioma del audio", "Audio original", "Ningún intérprete al aire", "Pregunta y encuesta actuales",
 		"Este navegador no puede reproducir el audio.",
 		"Volver al directo",
+		"Esta sala no está disponible. Puede que sea privada o que el enlace sea incorrecto.",
+		"La sala está cerrada y no admite nuevos oyentes.",
+		"No puedes escuchar aquí. Ve a la sala para saber por qué.",
+		"Próxima: {}",
 	},
 	"pt": {
 		"Ouvir", "Pausar", "Conectando…", "Reconectando…", "Com alguns segundos de atraso", "bot", "Bots que recebem cada voz separadamente:",
@@ -55,6 +68,10 @@ var translations = map[string]words{
 		"Não foi possível carregar as legendas", "Legendas", "Idioma das legendas", "Volume", "Termos", "Privacidade", "Contato", "Idioma do áudio",
 		"Áudio original", "Nenhum intérprete no ar", "Pergunta e enquete atuais", "Este navegador não consegue reproduzir o áudio.",
 		"Voltar ao vivo",
+		"Esta sala não está disponível. Ela pode ser privada, ou o link pode estar errado.",
+		"A sala está trancada e não aceita novos ouvintes.",
+		"Você não pode ouvir aqui. Vá para a sala para saber o motivo.",
+		"Próxima: {}",
 	},
 	"fr": {
 		"Écouter", "Mettre en pause", "Connexion…", "Reconnexion…", "Avec quelques secondes de retard", "robot",
@@ -63,6 +80,10 @@ var translations = map[string]words{
 		"Volume", "Conditions", "Confidentialité", "Contact", "Langue audio", "Audio original", "Aucun interprète à l’antenne",
 		"Question et sondage en cours", "Ce navigateur ne peut pas lire l’audio.",
 		"Revenir au direct",
+		"Ce salon n’est pas disponible. Il est peut-être privé, ou son lien est incorrect.",
+		"Le salon est verrouillé et n’accepte plus de nouveaux auditeurs.",
+		"Vous ne pouvez pas écouter ici. Ouvrez le salon pour savoir pourquoi.",
+		"Prochain\u00a0: {}",
 	},
 	"id": {
 		"Dengarkan", "Jeda", "Menghubungkan…", "Menghubungkan ulang…", "Tertinggal beberapa detik", "bot",
@@ -70,6 +91,10 @@ var translations = map[string]words{
 		"Belum ada takarir", "Takarir tidak dapat dimuat", "Takarir", "Bahasa takarir", "Volume", "Ketentuan", "Privasi", "Kontak", "Bahasa audio",
 		"Audio asli", "Tidak ada juru bahasa aktif", "Pertanyaan dan jajak pendapat saat ini", "Browser ini tidak dapat memutar audio.",
 		"Kembali ke siaran langsung",
+		"Ruang ini tidak tersedia. Mungkin ruangnya privat, atau tautannya salah.",
+		"Ruang terkunci, jadi pendengar baru tidak dapat bergabung.",
+		"Anda tidak dapat mendengarkan di sini. Buka ruang untuk mengetahui alasannya.",
+		"Berikutnya: {}",
 	},
 	"ar": {
 		"استمع", "إيقاف مؤقت", "جارٍ الاتصال…", "إعادة الاتصال…", "متأخر بضع ثوانٍ", "روبوت", "روبوتات تتلقى كل صوت على حدة:",
@@ -77,6 +102,10 @@ var translations = map[string]words{
 		"لغة الشرح النصي", "مستوى الصوت", "الشروط", "الخصوصية", "اتصل بنا", "لغة الصوت", "الصوت الأصلي", "لا مترجم على الهواء",
 		"السؤال والاستطلاع الحاليان", "لا يستطيع هذا المتصفح تشغيل الصوت.",
 		"عد إلى البث المباشر",
+		"هذه الغرفة غير متاحة. قد تكون خاصة، أو قد يكون رابطها غير صحيح.",
+		"الغرفة مقفلة، لذا لا يمكن لمستمعين جدد الانضمام.",
+		"لا يمكنك الاستماع هنا. افتح الغرفة لمعرفة السبب.",
+		"الموعد التالي: {}",
 	},
 	"hi": {
 		"सुनें", "रोकें", "जुड़ रहा है…", "फिर जुड़ रहा है…", "कुछ सेकंड पीछे", "बॉट", "हर आवाज़ अलग-अलग पाने वाले बॉट:",
@@ -84,6 +113,10 @@ var translations = map[string]words{
 		"कैप्शन", "कैप्शन की भाषा", "आवाज़ का स्तर", "शर्तें", "निजता", "संपर्क", "ऑडियो की भाषा", "मूल ऑडियो", "कोई दुभाषिया ऑन एयर नहीं है",
 		"मौजूदा सवाल और पोल", "यह ब्राउज़र ऑडियो नहीं चला सकता।",
 		"लाइव पर लौटें",
+		"यह रूम उपलब्ध नहीं है। हो सकता है यह निजी हो, या इसका लिंक गलत हो।",
+		"रूम लॉक है, इसलिए नए श्रोता शामिल नहीं हो सकते।",
+		"आप यहाँ नहीं सुन सकते। कारण जानने के लिए रूम खोलें।",
+		"अगला: {}",
 	},
 }
 
@@ -94,4 +127,16 @@ func wordsOf(language string) words {
 		return w
 	}
 	return english
+}
+
+// acceptedLanguage returns the first language of an Accept-Language header that has labels. Browsers list the preferred one first.
+func acceptedLanguage(header string) string {
+	for item := range strings.SplitSeq(strings.ToLower(header), ",") {
+		tag, _, _ := strings.Cut(strings.TrimSpace(item), ";")
+		primary, _, _ := strings.Cut(tag, "-")
+		if _, ok := translations[primary]; ok || primary == "en" {
+			return primary
+		}
+	}
+	return "en"
 }

@@ -26,6 +26,7 @@ type Preview struct {
 	Listeners int // 0: nobody, or not known
 	Locked    bool
 	Cancelled bool    // the room ended without having started
+	Series    bool    // the room is an occurrence of a recurring room
 	Replay    Replay  // zero, except for an ended room with a recording
 	Profile   Profile // of the host; may be zero
 
