@@ -15,6 +15,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/control/residency"
+	"rotunda/internal/english"
 	"rotunda/internal/health"
 	"rotunda/internal/jobstatus"
 	"rotunda/internal/wait"
@@ -244,22 +245,31 @@ const riskGrace = 30 * time.Second
 
 // logRisk says if the failure of one more control node would stop the log, and returns "" otherwise.
 func (n *Node) logRisk() string {
-	if risk := n.logAtRisk.Load(); risk != nil {
-		return *risk
+	if voters := n.voters.Load(); voters != nil {
+		return voters.Risk
+	}
+	return ""
+}
+
+// lostVoters names the control nodes that have been missing during the current outage of the log, or returns "".
+func (n *Node) lostVoters() string {
+	if voters := n.voters.Load(); voters != nil && len(voters.Lost) > 0 {
+		return ", and " + english.List(voters.Lost) + english.Pick(len(voters.Lost), " has", " have") + " been missing"
 	}
 	return ""
 }
 
 // watchLogRisk updates logRisk until ctx ends. It has its own goroutine, because etcd's member list can wait for the disk.
 func (n *Node) watchLogRisk(ctx context.Context) error {
+	var watch health.VoterWatch
 	for pause := riskGrace; len(n.cfg.Log.Control) > 0 && wait.Sleep(ctx, pause); pause = wait.UntilTick(time.Second) {
 		voters := n.logVoters()
-		risk := health.LogRisk(voters, n.members.List())
-		n.metrics.LogAtRisk.Set(metrics.Bool(risk != ""))               // the alert is about missing nodes
-		if cfg := n.withControl(n.cfg); risk == "" && cfg.IsControl() { // other nodes may count a voter too few or too many
-			risk = health.SizeRisk(voters)
+		status := watch.Update(time.Now(), n.logAvailable(), voters, n.members.List())
+		n.metrics.LogAtRisk.Set(metrics.Bool(status.Risk != ""))               // the alert is about missing nodes
+		if cfg := n.withControl(n.cfg); status.Risk == "" && cfg.IsControl() { // other nodes may count a voter too few or too many
+			status.Risk = health.SizeRisk(voters)
 		}
-		n.logAtRisk.Store(&risk)
+		n.voters.Store(&status)
 	}
 	return nil
 }

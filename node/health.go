@@ -82,7 +82,7 @@ func (n *Node) registerLogProblems() {
 	})
 	l.RegisterOne(problem.LogUnavailable, func() string {
 		if !n.logAvailable() && n.Started() { // live rooms continue and can be joined without the log; only commands wait
-			return "no new decisions, because the control log is not available" + n.logUnavailableCause()
+			return "no new decisions, because the control log is not available" + n.logUnavailableCause() + n.lostVoters()
 		}
 		return ""
 	})

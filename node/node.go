@@ -26,6 +26,7 @@ import (
 	"rotunda/cascade"
 	"rotunda/control/outbox"
 	"rotunda/internal/dependency"
+	"rotunda/internal/health"
 	"rotunda/internal/jobstatus"
 	"rotunda/internal/network"
 	"rotunda/internal/problem"
@@ -114,8 +115,8 @@ type Node struct {
 	reloading sync.Mutex               // serializes reloads with each other and with the start of the services
 	settings  atomic.Pointer[settings] // replaced by each successful reload
 	logStart  logStart
-	logAtRisk atomic.Pointer[string]   // see logRisk
-	services  atomic.Pointer[services] // nil until the control log is open
+	voters    atomic.Pointer[health.VoterStatus] // set by watchLogRisk
+	services  atomic.Pointer[services]           // nil until the control log is open
 
 	control     atomic.Pointer[[]config.ControlNode] // the members of a growing log; nil until they have been read
 	expiries    atomic.Pointer[[]tlsreload.Expiry]
