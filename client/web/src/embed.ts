@@ -24,7 +24,8 @@ const namesMax = 6;
 
 const { room: id = "", card: first = "{}", words = "{}" } = document.body.dataset;
 const says = JSON.parse(words) as CaptionWords &
-  Record<"listen" | "pause" | "delayed" | "bot" | "voices" | "attendance" | "noInterpreter" | "unsupported" | "locked" | "refused" | "next" | "ended", string>;
+  Record<"listen" | "pause" | "delayed" | "bot" | "voices" | "attendance" | "noInterpreter" | "unsupported" | "locked" | "refused", string> &
+  Record<"next" | "ended" | "inLine", string>;
 const place = placeOf(location.href);
 const mediaSession = new URLSearchParams(location.search).get("media-session") !== "false";
 const source = new CardSource(location.href, id);
@@ -145,7 +146,7 @@ function update(view: View): void {
 }
 
 /** show lists the people on stage and highlights the active speakers. */
-function show({ phase, gone, people, bots, channels, language, needsTap, delayed, behind, room: view }: RoomState): void {
+function show({ phase, gone, people, bots, channels, language, needsTap, delayed, behind, position, room: view }: RoomState): void {
   if (!room || !button || !status) return;
   if (view?.state === "ended" || gone === "unknown" || gone === "erased") {
     render({ ...card, state: "ended", status: gone ? says.refused : says.ended });
@@ -158,7 +159,8 @@ function show({ phase, gone, people, bots, channels, language, needsTap, delayed
   wasLive ||= phase === "live";
   document.body.dataset["phase"] = phase;
   button.textContent = needsTap ? says.listen : says.pause;
-  if (phase === "connecting" || phase === "reconnecting") status.textContent = says[phase];
+  if (position > 0) status.textContent = says.inLine.replace("{}", String(position));
+  else if (phase === "connecting" || phase === "reconnecting") status.textContent = says[phase];
   else if (delayed || behind > 0) status.textContent = says.delayed;
   else if (people.length > 0)
     status.replaceChildren(

@@ -32,7 +32,8 @@ type words struct {
 	Unavailable string `json:"-"`
 	Locked      string `json:"locked"`
 	Refused     string `json:"refused"`
-	Next        string `json:"next"` // {} stands for a date and time
+	Next        string `json:"next"`   // {} stands for a date and time
+	InLine      string `json:"inLine"` // {} stands for a position
 }
 
 // english is the fallback for languages without a translation.
@@ -46,6 +47,7 @@ var english = words{
 	"The room is locked, so new listeners cannot join.",
 	"You cannot listen here. Open the room to learn why.",
 	"Next: {}",
+	"No place is free. You are number {} in line.",
 }
 
 // translations holds the labels in the web client's other languages, by primary language subtag.
@@ -61,6 +63,7 @@ var translations = map[string]words{
 		"La sala está cerrada y no admite nuevos oyentes.",
 		"No puedes escuchar aquí. Ve a la sala para saber por qué.",
 		"Próxima: {}",
+		"No hay plazas libres. Eres el número {} de la cola.",
 	},
 	"pt": {
 		"Ouvir", "Pausar", "Conectando…", "Reconectando…", "Com alguns segundos de atraso", "bot", "Bots que recebem cada voz separadamente:",
@@ -72,6 +75,7 @@ var translations = map[string]words{
 		"A sala está trancada e não aceita novos ouvintes.",
 		"Você não pode ouvir aqui. Vá para a sala para saber o motivo.",
 		"Próxima: {}",
+		"Não há vagas. Você é o número {} da fila.",
 	},
 	"fr": {
 		"Écouter", "Mettre en pause", "Connexion…", "Reconnexion…", "Avec quelques secondes de retard", "robot",
@@ -84,6 +88,7 @@ var translations = map[string]words{
 		"Le salon est verrouillé et n’accepte plus de nouveaux auditeurs.",
 		"Vous ne pouvez pas écouter ici. Ouvrez le salon pour savoir pourquoi.",
 		"Prochain\u00a0: {}",
+		"Aucune place n’est libre. Vous êtes numéro {} dans la file.",
 	},
 	"id": {
 		"Dengarkan", "Jeda", "Menghubungkan…", "Menghubungkan ulang…", "Tertinggal beberapa detik", "bot",
@@ -95,6 +100,7 @@ var translations = map[string]words{
 		"Ruang terkunci, jadi pendengar baru tidak dapat bergabung.",
 		"Anda tidak dapat mendengarkan di sini. Buka ruang untuk mengetahui alasannya.",
 		"Berikutnya: {}",
+		"Tidak ada tempat kosong. Anda di urutan {} dalam antrean.",
 	},
 	"ar": {
 		"استمع", "إيقاف مؤقت", "جارٍ الاتصال…", "إعادة الاتصال…", "متأخر بضع ثوانٍ", "روبوت", "روبوتات تتلقى كل صوت على حدة:",
@@ -106,6 +112,7 @@ var translations = map[string]words{
 		"الغرفة مقفلة، لذا لا يمكن لمستمعين جدد الانضمام.",
 		"لا يمكنك الاستماع هنا. افتح الغرفة لمعرفة السبب.",
 		"الموعد التالي: {}",
+		"لا يوجد مكان شاغر. رقمك في قائمة الانتظار {}.",
 	},
 	"hi": {
 		"सुनें", "रोकें", "जुड़ रहा है…", "फिर जुड़ रहा है…", "कुछ सेकंड पीछे", "बॉट", "हर आवाज़ अलग-अलग पाने वाले बॉट:",
@@ -117,6 +124,7 @@ var translations = map[string]words{
 		"रूम लॉक है, इसलिए नए श्रोता शामिल नहीं हो सकते।",
 		"आप यहाँ नहीं सुन सकते। कारण जानने के लिए रूम खोलें।",
 		"अगला: {}",
+		"कोई जगह खाली नहीं है। कतार में आपका नंबर {} है।",
 	},
 }
 

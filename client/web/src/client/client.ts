@@ -167,6 +167,8 @@ export interface RoomState {
   needsTap: boolean;
   /** WebRTC is not available, so the room plays as an HTTP stream, a few seconds behind. */
   delayed: boolean;
+  /** The user's position among the listeners who wait for a place in a full mesh, counted from 1. It is 0 if they are not waiting. */
+  position: number;
   /** How many seconds playback is behind the live room while it catches up, or 0. */
   behind: number;
   /** While the user is on stage, how well the listeners hear the room. It is null until one of them has reported. */

@@ -40,6 +40,7 @@ function statusOf(node: MeshNode): string {
   if (node.isolated) return "Isolated";
   if (node.answer === "unreachable") return "Unreachable";
   if (node.notReady) return "Not ready";
+  if (node.waiting) return "Full";
   return { critical: "Failing", warning: "Warning", ok: "Healthy" }[node.health];
 }
 

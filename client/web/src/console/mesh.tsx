@@ -31,7 +31,14 @@ export function MeshScreen({ polled }: { polled: Polled<Mesh> }): JSX.Element {
   );
 }
 
-const sum = (nodes: readonly NodeView[], field: "listeners" | "speakers" | "rooms") => nodes.reduce((total, node) => total + node[field], 0);
+const sum = (nodes: readonly NodeView[], field: "listeners" | "speakers" | "rooms" | "free" | "waiting") =>
+  nodes.reduce((total, node) => total + (node[field] ?? 0), 0);
+
+/** placesOf describes the free and awaited places of some nodes. */
+function placesOf(nodes: readonly NodeView[]): string {
+  const waiting = sum(nodes, "waiting");
+  return `${count(sum(nodes, "free"))} free${waiting > 0 ? `, ${count(waiting)} waiting` : ""}`;
+}
 
 /** objectives returns the last hour's shares of good listening and of successful joins. */
 function objectives({ nodes }: Mesh): Stat[] {
@@ -87,7 +94,12 @@ function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
             note: `in ${plural(regions.length, "region")}`,
             tone: up < expected.length ? "bad" : undefined,
           },
-          { label: "Listening sessions", value: count(sum(nodes, "listeners")), ...(silent > 0 && { note: `${count(silent)} without audio`, tone: "bad" }) },
+          {
+            label: "Listening sessions",
+            value: count(sum(nodes, "listeners")),
+            note: silent > 0 ? `${count(silent)} without audio` : placesOf(nodes),
+            tone: silent + sum(nodes, "waiting") > 0 ? "bad" : undefined,
+          },
           { label: "Live rooms", value: count(sum(nodes, "rooms")), note: plural(sum(nodes, "speakers"), "speaker") },
           { label: "Control log", value: mesh.log.available ? "Available" : "Unavailable", tone: mesh.log.available ? undefined : "bad" },
         ]}
@@ -218,7 +230,9 @@ function Region({ name, nodes, open }: { name: string; nodes: NodeView[]; open: 
     <div>
       <div class="region-head">
         <h3>{name}</h3>
-        <span>{plural(sum(nodes, "listeners"), "listener")}</span>
+        <span>
+          {plural(sum(nodes, "listeners"), "listener")}, {placesOf(nodes)}
+        </span>
       </div>
       <ul>
         {nodes.map((node) => (

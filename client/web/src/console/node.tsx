@@ -20,6 +20,8 @@ export function NodeDialog({ node, mesh, close }: Props): JSX.Element {
   if (Confirmation) return <Confirmation node={node} mesh={mesh} close={close} />;
   const load = {
     "Listening sessions": count(node.listeners),
+    "Free places": count(node.free ?? 0),
+    "Waiting in line": count(node.waiting ?? 0),
     Speakers: count(node.speakers),
     Load: <Meter share={node.load} tone={loadTone(node.load)} />,
     "Home of": plural(node.rooms, "room"),

@@ -34,6 +34,8 @@ export interface MeshNode {
   url: string;
   version: string;
   listeners: number;
+  free?: number;
+  waiting?: number;
   speakers: number;
   cpu: number;
   load: number;

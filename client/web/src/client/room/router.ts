@@ -91,8 +91,10 @@ export class Router {
     this.#nodes.stop();
   }
 
-  /** connected records that the player has connected, possibly to another node. */
+  /** connected records that the player has connected. If a full node has referred it to another, the feed follows. */
   connected(): void {
+    const { base } = this.#options.route;
+    if (base !== this.#base && base === this.#player.base) this.arrived(base, "sent");
     this.#clearRestart();
     this.#showNode();
     if (!this.#session.shown.value.delayed) return;

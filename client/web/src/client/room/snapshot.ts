@@ -1,6 +1,7 @@
 import type { RoomState } from "../client.ts";
 import { onAir } from "../core/channels.ts";
 import { assignment } from "../core/interpretation.ts";
+import { positionOf } from "../core/line.ts";
 import type { Role } from "../core/view.ts";
 import { isOpen } from "../core/voice.ts";
 import type { Session } from "./session.ts";
@@ -61,6 +62,7 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
     unsent,
     needsTap: blocked || paused,
     delayed,
+    position: positionOf(session.shown.value.sound),
     behind: session.shown.value.behind?.seconds ?? 0,
     hearing: session.shown.value.hearing,
     quality: stalled ? "lost" : phase === "live" ? (poor ? "poor" : "good") : joined && phase === "reconnecting" ? "lost" : "unknown",
