@@ -20,7 +20,7 @@ const (
 	// sumEvery is how often a node merges its parts and forwards the sum. A change takes at most this long per hop to reach the
 	// origin. The total is distributed without delay.
 	sumEvery = 300 * time.Millisecond
-	// roundKept is how long a node remembers the round of a stream that it has left. By then, the links of any stalled node that
+	// roundKept is the time for which a node keeps the round of a stream that it has left. By then, the links of any stalled node that
 	// holds its last part have timed out.
 	roundKept = 30 * time.Second
 )

@@ -8,7 +8,7 @@ import (
 	"rotunda/node/rooms/audience"
 )
 
-// waitingHold is how long a node serves a room after its last waiting listener, so that the other nodes receive the totals.
+// waitingHold is the time for which a node serves a room after its last waiting listener, so that the other nodes receive the totals.
 const waitingHold = time.Minute
 
 // Waiting describes the listeners who wait in this node's line for one room.

@@ -117,11 +117,20 @@ func (l *Lines) refuse(a *applicant, view meshView, eligible func(rotunda.Member
 	return nil, &whip.Waiting{Position: position, Retry: retry, Repeated: a.turn.InLine()}
 }
 
+func placesOf(vacancies []ranking.Vacancy) (places int) {
+	for _, v := range vacancies {
+		places += v.Places
+	}
+	return places
+}
+
 // read notes the vacancies and the lines of the other nodes. The caller holds l.mu.
 func (l *Lines) read(self rotunda.Member, members []rotunda.Member) {
 	l.self, l.elsewhere = self, 0
 	for p := range pools {
+		before := placesOf(l.vacancies[p])
 		l.vacancies[p] = ranking.Vacancies(self, members, p.free)
+		l.lists[p].Taken(before - placesOf(l.vacancies[p]))
 	}
 	for _, m := range members {
 		if m.ID != self.ID && m.State.Up() {

@@ -33,7 +33,7 @@ const (
 	// A listener who does not ask again within 1.5 times their wait, plus lateMax, no longer holds up others. They keep their
 	// position for absentMax, because a phone may have been asleep.
 	lateMax, absentMax = 3 * time.Second, 2 * time.Minute
-	// A referred listener counts against the free places of other nodes for reportLag, until gossip shows the place as taken.
+	// A referred listener counts against the free places of other nodes until gossip shows a place as taken, and for at most reportLag.
 	// A user who cannot reach that node keeps their position here for returnMax.
 	reportLag, returnMax = 3 * time.Second, 30 * time.Second
 	// The positions of a list longer than frontLen are updated only this often. They are then too high, never too low.
@@ -51,6 +51,7 @@ type Listener struct {
 type List struct {
 	entries   map[Listener][]*entry // by arrival; a user has one
 	order     []*entry              // by arrival; includes those who left since the last count
+	referrals []*entry              // in order, those whose place gossip has not shown yet; none is older than twice reportLag
 	present   int                   // entries that hold up later ones, as of the last count
 	movable   int                   // entries that count against the free places of other nodes, as of the last count
 	countedAt time.Time
@@ -63,6 +64,7 @@ type entry struct {
 	stays               bool      // the listener cannot use the free places of other nodes
 	removed             bool      // it is no longer in List.entries
 	referred            time.Time // zero while the listener waits here
+	arrived             bool      // gossip has shown the place that the listener was referred to as taken
 
 	began, asked  time.Time // the first and the latest request
 	due, deadline time.Time // the earliest and the latest time of the next request
@@ -175,9 +177,19 @@ func (l *List) Refer(now time.Time, t Turn) {
 	if e.referred.IsZero() {
 		l.tally.end(e, Referred)
 	}
+	l.referrals, e.arrived = append(l.referrals, e), false
 	if e.referred = now; e.who.User == "" { // another listener at the address would take the position
 		l.remove(e)
 	}
+}
+
+// Taken notes that other nodes have reported n fewer free places. The n oldest referrals then no longer count against the rest.
+func (l *List) Taken(n int) {
+	n = min(max(n, 0), len(l.referrals))
+	for _, e := range l.referrals[:n] {
+		e.arrived = true
+	}
+	l.referrals = slices.Delete(l.referrals, 0, n)
 }
 
 func (l *List) remove(e *entry) {
@@ -205,8 +217,9 @@ func (l *List) count(now time.Time) {
 	}
 	kept, forgotten, reported, settled := l.order[:0], now.Add(-absentMax), now.Add(-reportLag), now.Add(-returnMax)
 	l.present, l.movable, l.countedAt = 0, 0, now
+	l.referrals = slices.DeleteFunc(l.referrals, func(e *entry) bool { return e.referred.Before(reported.Add(-reportLag)) })
 	for _, e := range l.order {
-		underWay := e.referred.After(reported)
+		underWay := e.referred.After(reported) && !e.arrived
 		switch {
 		case e.removed:
 		case e.referred.IsZero() && e.deadline.Before(forgotten):

@@ -214,3 +214,21 @@ func TestReport(t *testing.T) {
 	check(now, Waits{Now: 2, Longest: 4 * time.Second}, Ended{"room", Entered, 4 * time.Second}, Ended{"room", Referred, 4 * time.Second})
 	check(now.Add(time.Hour), Waits{Left: 2, Longest: 4 * time.Second}, Ended{"room", Left, 4 * time.Second}, Ended{"room", Left, 0})
 }
+
+// A referral must not count twice: as on its way, and as a place that the other node reports as taken.
+func TestAReferralCountsUntilItsPlaceIsTaken(t *testing.T) {
+	var l List
+	now := time.Unix(1e9, 0)
+	ask := func(user rotunda.UserID) Turn { return l.Ask(now, Listener{Room: "r", User: user}) }
+	for _, user := range []rotunda.UserID{"a", "b", "c"} {
+		l.Wait(now, ask(user), false, 0)
+	}
+	l.Refer(now, ask("a"))
+	l.Refer(now, ask("b"))
+	for _, want := range []int{2, 1, 0, 0} {
+		if got := ask("c").MovableAhead; got != want {
+			t.Errorf("%d listeners have a claim before c, want %d", got, want)
+		}
+		l.Taken(1)
+	}
+}
