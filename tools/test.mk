@@ -58,7 +58,8 @@ VIRTUAL = $(filter-out $(REALTIME) $(NODES),$(shell $(GO) list ./node/meshtest/.
 # (go.dev/issue/78156).
 RACE = $(RACE_ENV) $(TEST) $(RACE_BUILD) -cpu 1 -parallel 4
 race_realtime = $(RACE_ENV) $(call realtime,$(RACE_BUILD),$(1)) -test.cpu 1
-RACE_ENV := env -u ROTUNDA_THOROUGH CGO_ENABLED=1
+# Packages that are not instrumented would allocate through functions that the race detector does not see, which causes false reports.
+RACE_ENV := env -u ROTUNDA_THOROUGH CGO_ENABLED=1 GOEXPERIMENT=nosizespecializedmalloc
 RACE_BUILD = -race $(ARITHMETIC:%=-gcflags=%=-race=false)
 # These libraries only compute and start no goroutines. Instrumenting them would take a quarter of the race detector's time.
 ARITHMETIC := crypto/internal/fips140/edwards25519/... crypto/internal/fips140/nistec/... crypto/internal/fips140/mlkem compress/flate \
@@ -209,7 +210,7 @@ screens: prepare-all ## Update docs/images; SCREENS=. also saves every other scr
 	export ROTUNDA_PICTURES=1; $(call e2e,page) -run '$(SCREENS)' -timeout 2h
 	@set -e; for image in $(IMAGES); do cp artefacts/e2e/$${image#*:}.png docs/images/$${image%:*}.png; done
 
-# FUZZTIME counts executions, because Go 1.26 sometimes fails when a time limit expires (go.dev/issue/75804).
+# FUZZTIME counts executions, so that a slow machine tries as many inputs as a fast one.
 FUZZTIME ?= 40000x
 fuzz: ## Run every fuzz target for FUZZTIME, starting from the corpus in testdata/fuzz
 	@set -e; for pkg in $$($(GO) list ./...); do \
@@ -217,10 +218,11 @@ fuzz: ## Run every fuzz target for FUZZTIME, starting from the corpus in testdat
 	    echo "$$pkg $$target"; $(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1x $$pkg; \
 	  done; done
 
-drill: build packages ## Check the alert rules against four simulated outages (15 minutes); use an idle machine
+drill: build packages ## Check the alert rules against four simulated outages and a full mesh (20 minutes); use an idle machine
 	@cd tools && $(GO) test -tags drill -c -o ../bin/drill.test ./e2e/system
 	cd tools/e2e/system && E2E_INSIDE=1 GOMAXPROCS=1 ../../apart ../../../bin/drill.test \
 	  -test.v -test.run '^TestOutageDrill$$' -test.parallel 4 -test.timeout 25m
+	cd tools/e2e/system && E2E_INSIDE=1 ../../apart ../../../bin/drill.test -test.v -test.run '^TestCapacityDrill$$' -test.timeout 10m
 
 KILLTIME ?= 15m
 kills: ## Kill nodes repeatedly and check that no decision, webhook or recording is lost

@@ -11,8 +11,8 @@ import (
 func TestMembersShowsProblems(t *testing.T) {
 	const restart = `[{"kind":"settings","text":"needs a restart"}]`
 	for _, c := range []struct{ path, body, stdout, unknown string }{
-		{"/v1/problems", `{"a":` + restart + `,"b":` + restart + `}`, "edge  settings\n\n! a, b: needs a restart\n", ""},
-		{"/v1/problems", `{"a":[]}`, "edge  \n", "of b:"},
+		{"/v1/problems", `{"a":` + restart + `,"b":` + restart + `}`, "edge  0     0        settings\n\n! a, b: needs a restart\n", ""},
+		{"/v1/problems", `{"a":[]}`, "edge  0     0        \n", "of b:"},
 		{"/readyz", `{"node":"b","problems":` + restart + `}`, "\n! b: needs a restart\n", "of a:"},
 		{"/readyz", `{"node":"a","degraded":"the disk is full"}`, "\n! a: the disk is full\n", "of b:"},
 	} {

@@ -157,7 +157,7 @@ func TestReload(t *testing.T) {
 
 	write("loud", "data_: x\nnonsense: 1\n")
 	hangup()
-	log.waitFor(t, `"configuration not reloaded","node":"[^"]*","problem":"[^"]*:\d+:\d+: log_level: `)
+	log.waitFor(t, `"configuration not reloaded","mesh":"[^"]*","node":"[^"]*","problem":"[^"]*:\d+:\d+: log_level: `)
 	log.waitFor(t, `node.yaml:\d+:\d+: data_: unknown key`)
 	log.waitFor(t, `node.yaml:\d+:\d+: nonsense: unknown key`)
 	var series bytes.Buffer

@@ -2,6 +2,7 @@ package meshtest
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"testing"
 	"time"
 
 	"rotunda"
@@ -231,4 +233,22 @@ func (u *User) Roster(id, query string, limit int) (users []string, complete boo
 func (m *Mesh) send(what string, try func() (unavailable bool)) {
 	m.t.Helper()
 	m.Await(what+" gets a response", func() bool { return !try() || !m.opts.System })
+}
+
+// Drain reads a stream in the background until it ends or leave is called. received is then sent the number of bytes. Tests must not close a
+// body while it is being read: net/http then waits for a mutex, and virtual time stops.
+func Drain(t testing.TB, open func(context.Context) (*http.Response, error)) (leave func(), received <-chan int64) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	stream, err := open(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	count := make(chan int64, 1)
+	go func() {
+		defer stream.Body.Close()
+		n, _ := io.Copy(io.Discard, stream.Body)
+		count <- n
+	}()
+	return cancel, count
 }

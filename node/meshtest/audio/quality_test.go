@@ -1,7 +1,7 @@
 package audio_test
 
 import (
-	"io"
+	"context"
 	"net/http"
 	"sync"
 	"testing"
@@ -85,10 +85,11 @@ func TestOperatorSetsTheDefaultAndTheCeiling(t *testing.T) {
 		ada.Expect(http.StatusUnprocessableEntity, "POST", "/v1/rooms", `{"title":"Tides","policy":{"quality":"studio"}}`)
 
 		for query, limits := range map[string][2]int64{"": {60_000, 110_000}, "?unpadded": {4_000, 13_000}} {
-			stream, err := ada.Send(t.Context(), "GET", api.RoomPath(id, "/listen.opus"+query), nil, "")
-			noError(t, err)
-			time.AfterFunc(4*time.Second, func() { stream.Body.Close() })
-			if n, _ := io.Copy(io.Discard, stream.Body); n < limits[0] || n > limits[1] {
+			leave, received := meshtest.Drain(t, func(ctx context.Context) (*http.Response, error) {
+				return ada.Send(ctx, "GET", api.RoomPath(id, "/listen.opus"+query), nil, "")
+			})
+			time.AfterFunc(4*time.Second, leave)
+			if n := <-received; n < limits[0] || n > limits[1] {
 				t.Errorf("listen.opus%s has %d bytes in four seconds, want %v", query, n, limits)
 			}
 		}

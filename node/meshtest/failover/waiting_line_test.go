@@ -1,9 +1,11 @@
 package failover_test
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -59,7 +61,7 @@ func TestTheCommandLineListenerWaitsInLine(t *testing.T) {
 	})
 }
 
-// Listeners wait at two full nodes. A new edge has room for most of them, and takes those who came first.
+// Listeners wait at two full nodes. A new edge has room for most of them, and takes the first of each line.
 func TestANewEdgeShortensEveryLine(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -89,10 +91,15 @@ func TestANewEdgeShortensEveryLine(t *testing.T) {
 
 		edge := m.AddEdge("eu-west")
 		time.Sleep(10 * time.Second)
+		var admitted []int
 		for i, l := range listeners {
-			if listens := l.Logged("msg=listening") > 0; listens != (i < places) {
-				t.Errorf("10 s after the edge is ready, listener %d listens: %v", i+1, listens)
+			if l.Logged("msg=listening") > 0 {
+				admitted = append(admitted, i)
 			}
+		}
+		overtakes := func(i int) bool { return i >= 2 && !slices.Contains(admitted, i-2) } // the listeners alternate between the two lines
+		if len(admitted) != places || slices.ContainsFunc(admitted, overtakes) {
+			t.Errorf("10 s after the edge is ready, the listeners %v listen, want %d, in the order of each line", admitted, places)
 		}
 		edge.SetLimits(func(l *config.Limits) { l.Listeners = waiting })
 		time.Sleep(10 * time.Second)
@@ -134,19 +141,20 @@ func TestMediaPlayersWaitInLine(t *testing.T) {
 		ada.Speak(id, 440)
 		var players sync.WaitGroup
 		t.Cleanup(players.Wait)
-		play := func(n *meshtest.Node, query string) <-chan *http.Response {
-			q, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.URL+"/v1/rooms/"+string(id)+"/listen.opus"+query, nil)
+		playUntil := func(ctx context.Context, n *meshtest.Node, query string) <-chan *http.Response {
+			q, err := http.NewRequestWithContext(ctx, http.MethodGet, n.URL+"/v1/rooms/"+string(id)+"/listen.opus"+query, nil)
 			noError(t, err)
 			answer := make(chan *http.Response, 1)
 			players.Go(func() {
 				if r, err := m.Client().Do(q); err == nil {
 					answer <- r
-					_, _ = io.Copy(io.Discard, r.Body) // until the test closes it
+					_, _ = io.Copy(io.Discard, r.Body) // until ctx ends
 					r.Body.Close()
 				}
 			})
 			return answer
 		}
+		play := func(n *meshtest.Node, query string) <-chan *http.Response { return playUntil(t.Context(), n, query) }
 		wantPlays := func(who string, answer <-chan *http.Response, at *meshtest.Node) {
 			t.Helper()
 			select {
@@ -158,7 +166,10 @@ func TestMediaPlayersWaitInLine(t *testing.T) {
 				t.Fatalf("%s still waits", who)
 			}
 		}
-		here, there := <-play(us, "?pin"), <-play(eu, "?pin")
+		here, leaveHere := context.WithCancel(t.Context())
+		there, leaveThere := context.WithCancel(t.Context())
+		<-playUntil(here, us, "?pin")
+		<-playUntil(there, eu, "?pin")
 		time.Sleep(knownFull)
 		first := play(us, "")
 		time.Sleep(time.Second / 2)
@@ -167,9 +178,9 @@ func TestMediaPlayersWaitInLine(t *testing.T) {
 		if waiting := us.Metric("rotunda_listeners_waiting"); waiting != 2 || len(first)+len(second) > 0 {
 			t.Fatalf("%v of two players at one address wait, and %d have an answer", waiting, len(first)+len(second))
 		}
-		here.Body.Close()
+		leaveHere()
 		wantPlays("the first player", first, us)
-		there.Body.Close()
+		leaveThere()
 		wantPlays("the second player", second, eu)
 		wantPlays("the host's restream", play(us, "?token="+ada.Token()), us)
 		for result, want := range map[string]float64{"ok": 4, "waiting": 2, "referred": 1, "busy": 0, "refused": 0} { // Ada's microphone is ok too

@@ -2,7 +2,7 @@ package features_test
 
 import (
 	"bytes"
-	"io"
+	"context"
 	"net/http"
 	"slices"
 	"testing"
@@ -40,10 +40,11 @@ func TestAttendanceAcrossNodes(t *testing.T) {
 		user(1, "tabs").ReceiveHere(id, 1)
 		user(1, "g_guest").Receive(id, 1)
 		user(1, "watcher").FollowEvents(id) // has the page open but does not listen
-		stream, err := m.Client().Get(m.Nth(1).URL + "/v1" + path + "/listen.opus?token=" + user(1, "stream").Token())
-		noError(t, err)
-		defer stream.Body.Close()
-		go func() { _, _ = io.Copy(io.Discard, stream.Body) }()
+		meshtest.Drain(t, func(ctx context.Context) (*http.Response, error) {
+			q, err := http.NewRequestWithContext(ctx, "GET", m.Nth(1).URL+"/v1"+path+"/listen.opus?token="+user(1, "stream").Token(), nil)
+			noError(t, err)
+			return m.Client().Do(q)
+		})
 
 		rows := func() (rows []eventlog.Row) {
 			rows, err := m.Nth(0).Parts().Log.Table(created.ID).Scan(t.Context(), "", "", eventlog.ScanMax)

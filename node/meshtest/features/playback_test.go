@@ -1,9 +1,9 @@
 package features_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"path"
 	"strings"
@@ -214,21 +214,18 @@ func TestStreamsLogWhyTheyEnded(t *testing.T) {
 		ada := core.Guest("Ada")
 		id := ada.CreateRoom()
 		ada.Speak(id, 440)
-		open := func() io.ReadCloser {
-			r, err := http.NewRequestWithContext(t.Context(), "GET", core.URL+api.RoomPath(id, "/listen.opus"), nil)
+		open := func(ctx context.Context) (*http.Response, error) {
+			r, err := http.NewRequestWithContext(ctx, "GET", core.URL+api.RoomPath(id, "/listen.opus"), nil)
 			noError(t, err)
-			res, err := network.Transport(ada.Network).RoundTrip(r)
-			noError(t, err)
-			t.Cleanup(func() { _ = res.Body.Close() })
-			return res.Body
+			return network.Transport(ada.Network).RoundTrip(r)
 		}
-		leaves, stays := open(), open()
-		open() // never reads
-		for _, body := range []io.Reader{leaves, stays} {
-			go func() { _, _ = io.Copy(io.Discard, body) }() // ends with the stream
-		}
+		leave, _ := meshtest.Drain(t, open)
+		meshtest.Drain(t, open)
+		unread, err := open(t.Context())
+		noError(t, err)
+		defer unread.Body.Close()
 		time.Sleep(10 * time.Second)
-		noError(t, leaves.Close())
+		leave()
 		time.Sleep(3 * time.Minute)
 		ada.EndRoom(id)
 		time.Sleep(10 * time.Second)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -341,10 +340,9 @@ func TestFloodOfQuestions(t *testing.T) {
 		m, us, eu, _ := meshtest.ThreeContinents(t)
 		ada, bob := us.Guest("ada"), eu.Guest("bob")
 		p := panel{t, ada.CreateRoomWith(`{"title":"Tides","policy":{"questions":"automatic"}}`)}
-		feed, err := bob.Send(t.Context(), "GET", api.RoomPath(p.id, "/events?brief=true"), nil, "text/event-stream")
-		noError(t, err)
-		received := make(chan int64)
-		go func() { n, _ := io.Copy(io.Discard, feed.Body); received <- n }()
+		leave, received := meshtest.Drain(t, func(ctx context.Context) (*http.Response, error) {
+			return bob.Send(ctx, "GET", api.RoomPath(p.id, "/events?brief=true"), nil, "text/event-stream")
+		})
 		var asking sync.WaitGroup
 		for i := range users {
 			asking.Go(func() {
@@ -374,7 +372,7 @@ func TestFloodOfQuestions(t *testing.T) {
 		}
 		asking.Wait()
 		time.Sleep(2 * time.Second)
-		feed.Body.Close()
+		leave()
 		if late, n := len(p.expect(bob, http.StatusOK, "GET", "/questions", "")), <-received; late > early*21/20 || n > 4000 {
 			t.Errorf("a listener's list grew from %d to %d bytes, and the event feed had %d", early, late, n)
 		}
