@@ -26,6 +26,7 @@ import (
 	"rotunda/client/redirect"
 	"rotunda/control/room"
 	"rotunda/internal/network"
+	"rotunda/internal/roomlink"
 )
 
 // Limits on responses.
@@ -309,10 +310,8 @@ func RoomPath(id rotunda.RoomID, rest string) string { return "/v1/rooms/" + str
 // Link returns the URL of the room's web page, under the mesh's public name if the node reports one.
 func (c *Client) Link(ctx context.Context, id rotunda.RoomID) string {
 	var options struct{ PublicURL string }
-	if err := c.Call(ctx, http.MethodGet, "/v1/door", nil, &options); err != nil || options.PublicURL == "" {
-		return c.Base + "/r/" + string(id)
-	}
-	return options.PublicURL + "/r/" + string(id)
+	_ = c.Call(ctx, http.MethodGet, "/v1/door", nil, &options) // without an answer, the link leads to this node
+	return roomlink.Room(cmp.Or(options.PublicURL, c.Base), id)
 }
 
 // ErrPrivate means that a private room does not admit the caller, or does not exist. Nodes answer both cases in the

@@ -10,6 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control/live"
 	"rotunda/control/room"
+	"rotunda/internal/roomlink"
 )
 
 // RoomCall is a request that names a room and has no body.
@@ -114,4 +115,9 @@ func spreadsheetText(s string) string {
 		start = strings.ContainsRune(";\t\r\n", r) || start && (r == ' ' || r == '"')
 	}
 	return b.String()
+}
+
+// Links returns the base of links to rooms.
+func (a *Router) Links() roomlink.Base {
+	return roomlink.Base{Public: a.cfg.PublicURL, Own: a.cfg.Self.Addresses.HTTP, Members: a.cfg.Mesh.Members}
 }

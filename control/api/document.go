@@ -193,6 +193,7 @@ func (a *Router) documentMedia() {
 		}},
 		{"whep", "Listening", "WHEP", "Receives the room's audio. It needs no token, except in a private room.", []*huma.Param{parameter("pass", "query", "The pass from the stay event, for rejoining a locked room.", ""), language,
 			parameter("wait", "query", "Connect to a scheduled room, and receive its audio once it starts. Without it, the response is 409 not-live.", "true"),
+			parameter("save-data", "query", "Select the low-bitrate rendition.", "true"),
 			parameter("sent-on", "query", "Another node has referred the client. If this one is full too, the client gets a position in its line before the next referral.", "true"),
 			parameter("hold", "query", "Connect without joining the room or receiving audio, until the session is started. A session that is not started within a minute ends.", "true")}},
 	} {
@@ -224,6 +225,7 @@ func (a *Router) documentMedia() {
 	a.documentSession(huma.Operation{
 		OperationID: "streamRoom", Method: http.MethodGet, Path: "/v1/rooms/{room}/listen.opus", Summary: "Listen over HTTP",
 		Description: "A continuous Ogg Opus stream for any media player, delayed by a few seconds. A private room requires the token or key parameter.", Parameters: append(placement(), language,
+			parameter("token", "query", "The user's token, for players that send no headers.", ""),
 			parameter("unpadded", "query", "Send no padding. This saves most of the bytes, but players that buffer by bytes start much later.", "true")),
 		Responses: map[string]*huma.Response{"200": {Description: "The stream.", Content: content("audio/ogg")}, "307": redirect},
 	}, true, http.StatusConflict, http.StatusServiceUnavailable)

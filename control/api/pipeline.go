@@ -327,3 +327,6 @@ func (x *exchange) handle() error {
 
 // CookiesOf returns the cookies of the request that ctx belongs to.
 func CookiesOf(ctx context.Context) []*http.Cookie { return exchangeOf(ctx).r.Cookies() }
+
+// OriginOf returns the Origin header of the request that ctx belongs to.
+func OriginOf(ctx context.Context) string { return exchangeOf(ctx).r.Header.Get("Origin") }

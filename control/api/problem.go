@@ -56,7 +56,7 @@ type meshBan struct {
 type fieldProblem struct {
 	Location string `json:"location,omitempty" example:"body.title" doc:"The location of the error in the request."`
 	Message  string `json:"message" example:"expected length <= 120" doc:"A description of the error."`
-	Code     string `json:"code,omitempty" enum:"too-long,blank" doc:"A machine-readable code for user-written text that is too long or has no visible characters."`
+	Code     string `json:"code,omitempty" enum:"too-long,blank,not-a-link" doc:"A machine-readable code for what is wrong with user-written text."`
 }
 
 // codeOf is what is wrong with a text that somebody has written; "" where something else is.
@@ -66,6 +66,8 @@ func codeOf(err error) string {
 		return "too-long"
 	case errors.Is(err, sanitize.ErrBlank):
 		return "blank"
+	case errors.Is(err, room.ErrNotALink):
+		return "not-a-link"
 	}
 	return ""
 }
@@ -226,6 +228,9 @@ func problemOf(rules []rule, err error) (p *problem, known bool) {
 			p.Detail = strings.TrimSuffix(err.Error(), ": "+room.ErrConflict.Error()) // which is the title
 			if code := codeOf(err); code != "" {
 				p.Errors = []fieldProblem{{Message: p.Detail, Code: code}}
+				if f, ok := errors.AsType[room.FieldError](err); ok {
+					p.Errors[0].Location = "body." + f.Field
+				}
 			}
 		}
 		if w, ok := errors.AsType[*waitError](err); ok {

@@ -186,7 +186,7 @@ func (s *State) applyCreated(e Event) {
 	if s.Details.StartsAt.IsZero() {
 		s.Phase, s.StartedAt = Live, e.At
 	}
-	s.Fence, s.Hitless, s.External = e.Fence, e.Hitless, e.External
+	s.Fence, s.Hitless, s.External, s.Origin = e.Fence, e.Hitless, e.External, e.Origin
 	replace(&s.Admission, e.Admission)
 	if s.Setup = e.Setup; e.Setup.Attendance {
 		s.Attendance.Owner = e.User
@@ -195,7 +195,16 @@ func (s *State) applyCreated(e Event) {
 	s.enter(e, rotunda.Host)
 }
 
+// OperatorEnd records that an operator has ended a room.
+type OperatorEnd struct {
+	At     time.Time `json:"at" doc:"The time of the event." example:"2026-11-23T12:30:00Z"`
+	Reason string    `json:"reason,omitempty" doc:"The operator's reason, if one was given." example:"Spam."`
+}
+
 func (s *State) applyEnded(e Event) {
+	if e.Operator {
+		s.OperatorEnd = OperatorEnd{e.At, e.Reason}
+	}
 	s.totals = s.totals.merge(e.Totals)
 	if e.Count > 0 {
 		s.applyAudienceSample(e)

@@ -62,6 +62,7 @@ type Create struct {
 	Fence       rotunda.Fence  // the regions that the room stays in, for ever; empty: no fence
 	Hitless     Hitless        // for ever, too
 	External    string         // what a back end calls the room; for ever, too
+	Origin      rotunda.NodeID // see State.Origin
 	Admission   SetAdmission   // the zero value makes a public room
 	Repeat      SetRepeat      // the zero value makes a room that does not repeat
 	Host        AssignedHost   // the zero value makes the actor the host
@@ -81,6 +82,7 @@ type End struct {
 	Listeners int
 	Peak      int    // the highest listener count so far; 0 if unknown
 	Totals    Totals // zero if unknown
+	Operator  bool   // an operator ends the room
 }
 
 // Edit changes what the room says of itself and its policy; nil fields stay as they are. A Mode brings its usual policy

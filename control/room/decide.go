@@ -194,7 +194,7 @@ func (c Create) decide(d *draft) error {
 	}
 	created := Event{
 		Type: EventCreated, User: host.User, Name: sanitize.Name(host.Name), SSRC: d.ssrc(host.User), Role: rotunda.Host,
-		Node: c.Node, Epoch: 1, Details: &details, Fence: c.Fence, Hitless: c.Hitless, External: external, Setup: c.setup(),
+		Node: c.Node, Epoch: 1, Details: &details, Fence: c.Fence, Hitless: c.Hitless, External: external, Origin: c.Origin, Setup: c.setup(),
 	}
 	if admission.Creator != "" { // a public room's event stays as older versions know it
 		created.Admission = &admission
@@ -232,7 +232,7 @@ func (c End) decide(d *draft) error {
 	}
 	if d.Phase != Ended {
 		d.answerCurrent()
-		d.emit(Event{Type: EventEnded, Reason: reason, Totals: c.Totals, Count: d.sampleCount(c.Heard, c.Listeners, c.Peak)})
+		d.emit(Event{Type: EventEnded, Reason: reason, Operator: c.Operator, Totals: c.Totals, Count: d.sampleCount(c.Heard, c.Listeners, c.Peak)})
 	}
 	return nil
 }

@@ -50,6 +50,15 @@ const (
 	ExternalMax    = 128
 )
 
+// FieldError is an ErrInvalid about the text that a user has written in one field.
+type FieldError struct {
+	Field string // its JSON name
+	Err   error
+}
+
+func (e FieldError) Error() string   { return fmt.Sprintf("%s: %v: %v", e.Field, ErrInvalid, e.Err) }
+func (e FieldError) Unwrap() []error { return []error{ErrInvalid, e.Err} }
+
 // text cleans what somebody wrote in a field and checks its length. Line breaks are for texts of several lines only.
 func text(field, s string, lenMax int, lines bool) (string, error) {
 	clean := sanitize.Line
@@ -58,14 +67,14 @@ func text(field, s string, lenMax int, lines bool) (string, error) {
 	}
 	s, err := clean(s, lenMax)
 	if err != nil {
-		return "", fmt.Errorf("%s: %w: %w", field, ErrInvalid, err)
+		return "", FieldError{field, err}
 	}
 	return s, nil
 }
 
 // blank is the refusal of a field in which nothing is seen.
 func blank(field string, lenMax int) error {
-	return fmt.Errorf("%s: %w: %w: 1 to %d characters", field, ErrInvalid, sanitize.ErrBlank, lenMax)
+	return FieldError{field, fmt.Errorf("%w: 1 to %d characters", sanitize.ErrBlank, lenMax)}
 }
 
 // checked returns d with its texts normalised, or the first thing that is wrong with it.

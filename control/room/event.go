@@ -11,9 +11,9 @@ type EventType string
 
 // The event types. A node may meet others, written by a newer version: Apply counts them and changes nothing else.
 const (
-	EventCreated   EventType = "created"        // Details, User = host, Name, SSRC, Node = home, Fence, Hitless, External, Admission, Setup
+	EventCreated   EventType = "created"        // Details, User = host, Name, SSRC, Node = home, Fence, Hitless, External, Origin, Admission, Setup
 	EventStarted   EventType = "started"        //
-	EventEnded     EventType = "ended"          // Reason, Totals, Count as of EventSpoke
+	EventEnded     EventType = "ended"          // Reason, Operator, Totals, Count as of EventSpoke
 	EventErased    EventType = "erased"         // Note ("record": the moderation record stays)
 	EventEdited    EventType = "edited"         // Details, without the fields in Unchanged; HostName
 	EventSeries    EventType = "series_changed" // Series, whole, or RecordSeries
@@ -178,7 +178,9 @@ type Event struct {
 	Fence    rotunda.Fence  `json:"fence,omitempty"`
 	Hitless  Hitless        `json:"hitless,omitempty"`
 	External string         `json:"externalId,omitempty"`
+	Origin   rotunda.NodeID `json:"origin,omitempty"`
 	Edit     *RecordingEdit `json:"edition,omitempty"`
+	Operator bool           `json:"operator,omitempty"` // an operator has ended the room
 
 	Room   rotunda.RoomID `json:"room,omitempty"`   // the target of a handoff
 	Source string         `json:"source,omitempty"` // the hash of the ID of a handoff's source

@@ -95,7 +95,7 @@ func (d *draft) adoptEnd(e Event) {
 		id += "e"
 	}
 	d.now, d.actor = e.At, Actor{System: true}
-	d.emit(Event{ID: id, Type: EventEnded, Reason: e.Reason, Count: e.Count})
+	d.emit(Event{ID: id, Type: EventEnded, Reason: e.Reason, Operator: e.Operator, Count: e.Count})
 	for i := first; i < len(d.events); i++ {
 		suffix := "r"
 		if d.events[i].Role == rotunda.Host {

@@ -2,6 +2,7 @@ package room
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -121,23 +122,26 @@ func (c ProposePin) decide(d *draft) error {
 	return nil
 }
 
+// ErrNotALink is the cause of a FieldError about a link.
+var ErrNotALink = errors.New("must be an http or https link")
+
 // webLink checks a link that people will be shown: absolute, http or https, a host, and nobody's password in it.
 func webLink(s string) (string, error) {
 	s = asPasted(strings.TrimSpace(s))
 	if s == "" || len(s) > URLMax {
-		return "", fmt.Errorf("url: %w: 1 to %d bytes", ErrInvalid, URLMax)
+		return "", FieldError{"url", fmt.Errorf("%w of 1 to %d bytes", ErrNotALink, URLMax)}
 	}
 	u, err := url.Parse(s)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.Opaque != "" {
-		return "", fmt.Errorf("url: %w: must be an http or https link", ErrInvalid)
+		return "", FieldError{"url", ErrNotALink}
 	}
 	for _, r := range u.Host {
 		if sanitize.Hidden(r) || r == ' ' {
-			return "", fmt.Errorf("url: %w: character U+%04X in its host", ErrInvalid, r)
+			return "", FieldError{"url", fmt.Errorf("%w without the character U+%04X in its host", ErrNotALink, r)}
 		}
 	}
 	if s = u.String(); len(s) > URLMax {
-		return "", fmt.Errorf("url: %w: %d bytes with its characters escaped, at most %d", ErrInvalid, len(s), URLMax)
+		return "", FieldError{"url", fmt.Errorf("%w: %d bytes with its characters escaped, at most %d", sanitize.ErrLong, len(s), URLMax)}
 	}
 	return s, nil
 }

@@ -314,7 +314,7 @@ func (s *State) summarizeRecording(v *Summary) {
 	if s.Phase != Ended || s.Recording.Since.IsZero() || len(s.agreed) == 0 {
 		return
 	}
-	v.Recorded, v.Replay = true, s.Recording.Edit.Access == AccessPublic && !s.ID.Private()
+	v.Recorded, v.Replay = true, s.Recording.Edit.Access == AccessPublic && !s.ID.Private() && !s.onlySilenceAgreed()
 	v.RecordingPrivate = s.Recording.Edit.Access == AccessPrivate
 	v.RecordingReady, v.Duration, v.DurationPending = s.Recording.Ready, s.Recording.Duration, s.Recording.Changed != 0
 	v.Kept, v.ConsentedKeep = s.Recording.Kept, s.consentedKeep()
@@ -324,4 +324,15 @@ func (s *State) summarizeRecording(v *Summary) {
 	if v.Replay && s.Publisher() != s.Host {
 		v.Publisher = s.Publisher()
 	}
+}
+
+// onlySilenceAgreed reports whether users have spoken, and none of them has agreed to the recording, as after the only speaker withdraws.
+func (s *State) onlySilenceAgreed() (only bool) {
+	for u, v := range s.voices {
+		if _, agreed := s.agreed[u]; agreed && v.talk.Spoke > 0 {
+			return false
+		}
+		only = only || v.talk.Spoke > 0
+	}
+	return only
 }

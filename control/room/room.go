@@ -90,6 +90,10 @@ type State struct {
 	Hitless   Hitless       // never changed
 	Admission Admission
 	External  string // what the back end that made it calls it; never changed
+	// Origin is the node whose URL the room's links have if the mesh has no public name. It may be empty, and never changes.
+	Origin rotunda.NodeID
+	// OperatorEnd is set if an operator has ended the room.
+	OperatorEnd OperatorEnd
 
 	RulesVersion uint64    // counts the changes of Details.Rules
 	LockedAt     time.Time // no new listeners since; zero: open

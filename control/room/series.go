@@ -147,7 +147,7 @@ func (s *State) NextOccurrence(now time.Time, gone func(u rotunda.UserID, since 
 	in.inheritLink(s)
 	return host, Create{
 		Title: d.Title, Description: d.Description, Rules: d.Rules, Mode: d.Mode, Tags: d.Tags, Language: d.Language, StartsAt: &start,
-		Askers: d.Askers, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Admission: SetAdmission{Visibility: new(s.Visibility())},
+		Askers: d.Askers, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Origin: s.Origin, Admission: SetAdmission{Visibility: new(s.Visibility())},
 		Record: s.Setup.Record, inherited: in,
 	}, true, nil
 }

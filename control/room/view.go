@@ -91,6 +91,10 @@ type View struct {
 	Repeat    Repeat `json:"repeat,omitzero" required:"false" doc:"The schedule of a recurring room. Omitted after the series has stopped or the next occurrence has been created."`
 	Series    string `json:"series,omitempty" doc:"An identifier that all occurrences of a recurring room share." example:"q1Zk3v9q7m2x4abC"`
 
+	Origin rotunda.NodeID `json:"origin,omitempty" doc:"The node whose URL links to the room have. See origins in getDoor." example:"eu-west-1"`
+
+	OperatorEnd OperatorEnd `json:"operatorEnd,omitzero" required:"false" doc:"Set if an operator has ended the room. Only its host and co-hosts see this."`
+
 	SeriesRecorded bool `json:"seriesRecorded,omitempty" doc:"Whether later occurrences are created with recording on." example:"true"`
 }
 
@@ -273,7 +277,10 @@ func (s *State) ViewAs(r Reader) View {
 
 // viewMore adds what only some rooms have, and what u may know.
 func (s *State) viewMore(v *View, u rotunda.UserID) {
-	v.ErasedAt, v.StandIn = unlessZero(s.Erased.At), s.StandIn
+	v.ErasedAt, v.StandIn, v.Origin = unlessZero(s.Erased.At), s.StandIn, s.Origin
+	if u == s.Owner() || u == ManagerReader || s.Moderates(u) {
+		v.OperatorEnd = s.OperatorEnd
+	}
 	v.Cancelled, v.Repeat, v.Series = s.Cancelled(), s.Series.Repeat, s.Series.ID()
 	v.SeriesRecorded, v.Waits = s.Series.Active() && s.Setup.Record, s.viewWaits(u)
 	if s.Phase == Ended && (u == s.Owner() || u == ManagerReader) {
@@ -396,6 +403,8 @@ type Summary struct {
 	// that host (Actor.Barred).
 	Barred []Bar `json:"barred,omitempty" nullable:"false" doc:"The users who are banned from all rooms of a host. Listeners do not see this."`
 
+	Origin rotunda.NodeID `json:"origin,omitempty" doc:"The node whose URL links to the room have. See origins in getDoor." example:"eu-west-1"`
+
 	Cancelled bool   `json:"cancelled,omitempty" doc:"Whether the room ended without having started. Its state is ended." example:"true"`
 	Repeat    Repeat `json:"repeat,omitzero" required:"false" doc:"The schedule of a recurring room. Omitted after the series has stopped or the next occurrence has been created."`
 	Series    string `json:"series,omitempty" doc:"An identifier that all occurrences of a recurring room share." example:"q1Zk3v9q7m2x4abC"`
@@ -454,7 +463,7 @@ func (s *State) Summary() Summary {
 		CreatedAt: s.CreatedAt, StartedAt: unlessZero(s.StartedAt), EndedAt: unlessZero(s.EndedAt), Host: s.Host,
 		HostName: s.stage[s.Host].Name, Home: s.Home, Standby: s.Standby.Node, Speakers: s.floorSize(), Locked: s.Locked(), Regions: slices.Clone(s.Fence), Barred: s.bars(),
 	}
-	v.Backstage, v.Owner = s.Backstage(), s.StandIn.For
+	v.Backstage, v.Owner, v.Origin = s.Backstage(), s.StandIn.For, s.Origin
 	if s.Visibility() != Public {
 		v.Visibility, v.Creator = s.Visibility(), s.Admission.Creator
 	}

@@ -1,4 +1,4 @@
-// Package roomlink reads the room and the keys from a link that a chat or a mail filter may have changed.
+// Package roomlink makes the links to rooms and hosts, and reads the room and the keys from a link that a chat or a mail filter may have changed.
 package roomlink
 
 import (

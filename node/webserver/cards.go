@@ -41,7 +41,7 @@ func (s *server) admittedCardOf(ctx context.Context, id rotunda.RoomID) (preview
 		p, _ := users.Profile(summary.Host)
 		c.Profile = preview.Profile{Bio: p.Bio, Avatar: string(p.Avatar)}
 	}
-	c.Series = summary.Series != ""
+	c.Series, c.Base = summary.Series != "", s.API.Links().Of(summary.Origin)
 	if summary.StartsAt != nil {
 		c.StartsAt = summary.StartsAt.UTC()
 	}

@@ -175,3 +175,16 @@ func (a *routes) setCookie(ctx context.Context, name, value string) []string {
 	prefixed.Name, prefixed.Path = hostPrefix+c.Name, "/"
 	return []string{prefixed.String(), c.String()}
 }
+
+// origin returns the origin of a new room: the node that has served the caller's page, or else this one. It is empty under a public name.
+func (a *routes) origin(ctx context.Context) rotunda.NodeID {
+	if a.cfg.PublicURL != "" {
+		return ""
+	}
+	for id, url := range a.Links().Origins() {
+		if strings.EqualFold(url, api.OriginOf(ctx)) {
+			return id
+		}
+	}
+	return a.cfg.Self.ID
+}

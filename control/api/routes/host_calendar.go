@@ -12,6 +12,7 @@ import (
 
 	"rotunda/control/lobby"
 	"rotunda/control/room"
+	"rotunda/internal/roomlink"
 )
 
 const (
@@ -38,7 +39,7 @@ type calendarEvent struct {
 // Each room is an event whose UID never changes. The later occurrences of a recurring room are not rooms yet, so they
 // are separate, tentative events. An RRULE cannot describe them, because a host can move or cancel each occurrence and
 // the directory does not keep the past ones.
-func hostCalendar(base string, h Host, now time.Time) []byte {
+func hostCalendar(links roomlink.Base, h Host, now time.Time) []byte {
 	var c calendar
 	c.line("BEGIN:VCALENDAR")
 	c.line("VERSION:2.0")
@@ -57,12 +58,13 @@ func hostCalendar(base string, h Host, now time.Time) []byte {
 		if e.StartsAt == nil {
 			continue
 		}
+		base := links.Of(e.Origin)
 		event := roomEvent(base, e)
 		c.event(event)
 		if e.State == room.Ended || e.Repeat.Host != h.Person.User {
 			continue
 		}
-		event.status, event.url, event.sequence = "TENTATIVE", base+"/u/"+string(h.Person.User), 0
+		event.status, event.url, event.sequence = "TENTATIVE", roomlink.Host(base, h.Person.User), 0
 		for _, start := range e.Repeat.Following(slices.MaxFunc([]time.Time{now, *e.StartsAt}, time.Time.Compare), projectedMax) {
 			event.uid, event.start, event.end = e.Series+"-"+calendarTime(start), start, start.Add(eventLength)
 			c.event(event)
@@ -75,7 +77,7 @@ func hostCalendar(base string, h Host, now time.Time) []byte {
 // roomEvent returns the event of a room that has a scheduled start.
 func roomEvent(base string, e *lobby.Entry) calendarEvent {
 	event := calendarEvent{
-		uid: string(e.ID), status: "CONFIRMED", title: e.Title, url: base + "/r/" + string(e.ID), sequence: e.Seq,
+		uid: string(e.ID), status: "CONFIRMED", title: e.Title, url: roomlink.Room(base, e.ID), sequence: e.Seq,
 		stamp: *cmp.Or(e.EndedAt, e.StartedAt, &e.CreatedAt), start: *cmp.Or(e.StartedAt, e.StartsAt),
 	}
 	event.end = event.start.Add(eventLength)

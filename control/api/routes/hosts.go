@@ -1,7 +1,6 @@
 package routes
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"hash/fnv"
@@ -130,7 +129,7 @@ func (a *routes) getHost(ctx context.Context, in *hostCall) (*api.BodyOf[hostBod
 
 func (a *routes) getHostCalendar(ctx context.Context, in *hostCalendarCall) (api.Stream, error) {
 	h, _ := FindHost(ctx, a.Router, in.User)
-	body := hostCalendar(cmp.Or(a.cfg.PublicURL, a.cfg.Self.Addresses.HTTP), h, a.cfg.Now())
+	body := hostCalendar(a.Links(), h, a.cfg.Now())
 	sum := fnv.New64a()
 	_, _ = sum.Write(body) // writing to a hash never fails
 	tag := fmt.Sprintf(`"%016x"`, sum.Sum64())

@@ -34,6 +34,8 @@ type (
 		Contact     string `json:"contact,omitempty" format:"uri" example:"mailto:help@example.org" doc:"The operator's contact page or email address."`
 
 		PublicURL string `json:"publicUrl,omitempty" format:"uri" example:"https://rooms.example.org" doc:"The base URL for links that are shared. Omitted if the mesh has no public name."`
+
+		Origins map[rotunda.NodeID]string `json:"origins,omitempty" doc:"Without publicUrl: the base URL for links to a room, by the room's origin."`
 	}
 	edgesCall struct {
 		Room string `query:"room" example:"k3v9q7m2x4ab" doc:"The room that the client wants to join."`
@@ -59,7 +61,7 @@ func (a *routes) registerMesh() {
 		Edge:  api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
 	}, func(context.Context, *struct{}) (*api.BodyOf[doorBody], error) {
 		door := doorBody{Guests: a.cfg.Signer != nil && a.cfg.Guests, SignIn: a.cfg.SignIn != nil, Create: a.cfg.Creator, Record: a.CheckRecording() == nil,
-			Visibility: cmp.Or(a.cfg.Visibility, room.Public), PublicURL: a.cfg.PublicURL}
+			Visibility: cmp.Or(a.cfg.Visibility, room.Public), PublicURL: a.cfg.PublicURL, Origins: a.Links().Origins()}
 		door.Quality, door.QualityMax = a.cfg.Quality.Apply(""), a.cfg.Quality.Ceiling()
 		door.RecordingKeep = int64(a.Offers().RecordingKeep().Period / time.Second)
 		door.KeepsPublished = a.Offers().Recording.KeepsPublished()

@@ -3,6 +3,7 @@ package routes
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -80,12 +81,15 @@ func (a *routes) registerProfiles() {
 	}, a.patchProfile)
 	api.Register(a, api.Operation{
 		ID: "forgetProfile", Storage: api.Personal, Method: http.MethodDelete, Path: me, Tag: tag, Summary: "Delete your profile",
-		About:      "Also deletes your recovery key, and your audio from all recordings, on all nodes within a minute.",
+		About:      "Also cancels your scheduled rooms, and deletes your recovery key, and your audio from all recordings, on all nodes within a minute.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
 		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, _ *struct{}) (*api.EmptyResponse, error) {
 		who := api.ClaimsOf(ctx).User
-		return &api.EmptyResponse{}, a.cfg.People.Forget(ctx, who, who)
+		if err := a.cfg.People.Forget(ctx, who, who); err != nil {
+			return nil, err
+		}
+		return &api.EmptyResponse{}, a.cancelScheduled(ctx, who)
 	})
 	api.Register(a, api.Operation{
 		ID: "setAvatar", Method: http.MethodPut, Path: me + "/avatar", Tag: tag, Summary: "Upload your avatar",
@@ -179,6 +183,22 @@ func (a *routes) renameHost(ctx context.Context, user rotunda.UserID, name strin
 			a.cfg.Logger.Warn("cannot update the host's name in a scheduled room", "room", e.ID, "error", err)
 		}
 	}
+}
+
+// cancelScheduled cancels the scheduled rooms that a user hosts, and stops their series.
+func (a *routes) cancelScheduled(ctx context.Context, user rotunda.UserID) error {
+	scheduled := a.cfg.Control.List(room.Scheduled)
+	for _, e := range scheduled.Entries() {
+		if e.Host != user {
+			continue
+		}
+		for _, cmd := range []room.Command{room.SetRepeat{}, room.End{}} {
+			if _, err := a.cfg.Control.Do(ctx, e.ID, room.Actor{User: user}, cmd); err != nil && !errors.Is(err, room.ErrEnded) {
+				return fmt.Errorf("cancel a scheduled room: %w", err)
+			}
+		}
+	}
+	return nil
 }
 
 func (a *routes) editProfile(ctx context.Context, edit func(*people.Profile)) (*api.BodyOf[meBody], error) {

@@ -185,7 +185,7 @@ func (a *routes) createRoom(ctx context.Context, in *api.BodyOf[createBody]) (*c
 	id, s, err := a.cfg.Control.Create(ctx, actor, room.Create{
 		Title: b.Title, Description: b.Description, Rules: b.Rules, Mode: b.Mode, Tags: b.Tags, Language: b.Language,
 		StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy, Node: a.cfg.Self.ID, Fence: slices.Sorted(slices.Values(b.Regions)), Hitless: b.Hitless,
-		External:  b.External,
+		External: b.External, Origin: a.origin(ctx),
 		Admission: b.Admission.command(&visibility), Repeat: b.Repeat.command(), Host: host, Record: b.Record, Attendance: b.Attendance,
 	})
 	if err != nil {

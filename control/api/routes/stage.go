@@ -76,6 +76,8 @@ type (
 		ByName string `json:"byName,omitempty" example:"Ada" doc:"The name that the acting host or co-host had at the time."`
 		Hold   bool   `json:"hold,omitempty" example:"true" doc:"Whether a mute also silenced the user."`
 
+		Policy *room.Policy `json:"policy,omitempty" doc:"The room's policy after it was created or edited."`
+
 		Language string `json:"language,omitempty" example:"es" doc:"The interpreter's language."`
 		Request  string `json:"request,omitempty" example:"4bf92f3577b34da6" doc:"The ID of the request that caused the event, as in the X-Request-Id header and the node's logs."`
 	}
@@ -281,7 +283,7 @@ func decisionOf(e room.Event) decision {
 		ByName: e.ByName, Hold: e.Hold,
 	}
 	if e.Details != nil {
-		d.Title = e.Details.Title
+		d.Title, d.Policy = e.Details.Title, &e.Details.Policy
 	}
 	if e.Type == room.EventLinkOpened || e.Type == room.EventLocked {
 		d.Note = "" // the proof of the link's key, and the lock's key

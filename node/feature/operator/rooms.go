@@ -196,6 +196,7 @@ func (a *routes) endRoom(ctx context.Context, id rotunda.RoomID, reason string) 
 		return err
 	}
 	cmd := api.EndCommand(a.cfg.Presence, id, reason)
+	cmd.Operator = true
 	_, err := a.cfg.Control.Do(ctx, id, api.OperatorActor(), cmd)
 	return a.Audited(ctx, api.CommandEntry("endRoom", id, cmd), err)
 }

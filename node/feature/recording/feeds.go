@@ -22,6 +22,7 @@ import (
 	"rotunda/control/lobby"
 	"rotunda/control/people"
 	"rotunda/control/room"
+	"rotunda/internal/roomlink"
 	"rotunda/node/feature"
 	"rotunda/node/feature/recording/podcast"
 	"rotunda/node/feature/recording/store"
@@ -45,6 +46,7 @@ const (
 // all of its episodes or none, because directories delete an episode that is missing.
 type feeds struct {
 	host     *feature.Host
+	links    roomlink.Base // set when the route is registered
 	outlines outlines
 	cache    *lru.Cache[rotunda.UserID, feed]
 	backlist *lru.Cache[rotunda.RoomID, cachedEpisode]
@@ -185,6 +187,7 @@ func (f *feeds) buildShow(ctx context.Context, user rotunda.UserID, rooms []*lob
 			if len(show.Episodes) == 0 {
 				show.Name, show.Language = episodes[i].Author, batch[i].Language
 			}
+			episodes[i].Base = f.links.Of(batch[i].Origin)
 			show.Episodes = append(show.Episodes, episodes[i])
 		}
 	}

@@ -48,6 +48,9 @@ func (a *routes) extension() api.Extension {
 			r.Handle(api.Operation{
 				Method: http.MethodGet, Path: "/feeds/{file}", Kind: api.Web, Edge: api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
 			}, a.feeds.ServeHTTP)
+			if a.feeds != nil { // an edge only declares the routes
+				a.feeds.links = a.Links()
+			}
 		},
 		Problems: []api.ProblemType{
 			{Err: errUnfinished, Status: http.StatusConflict, Type: "not-over", Title: "The recording is available after the room ends", Before: "full"},

@@ -74,6 +74,7 @@ type (
 		Room        string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		Name        string `path:"name" maxLength:"255" example:"2026-11-23-tides-k3v9q7m2x4ab.mp3" doc:"Any file name with the extension of the format."`
 		Start       string `query:"t" example:"1795435872" doc:"With end, selects a passage of an MP3 file. Both are Unix seconds, as in a passage's link."`
+		Edition     string `query:"edition" maxLength:"20" example:"2" doc:"An arbitrary cache-busting value."`
 		End         string `query:"end" example:"1795435932" doc:"The end of the passage."`
 		Token       string `query:"token" doc:"A download token or a bearer token, for players that send no headers."`
 		Lang        string `query:"lang" example:"es" doc:"Selects an interpretation channel, one of the languages in the recording's index. By default, the original audio is used."`

@@ -106,7 +106,7 @@ func (s Server) Describe(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "Only the JSON format is supported.", http.StatusNotImplemented)
 		return
 	}
-	at := s.URL + "/r/" + string(c.Room)
+	at := c.Link(s.URL)
 	out := oEmbedResponse{
 		Version: "1.0", Type: "rich", Title: c.Title, Author: c.Host, Provider: s.Brand.Title(), URL: s.URL + "/", Width: limitSize(width, query.Get("maxwidth")), Height: limitSize(height, query.Get("maxheight")),
 		Thumbnail: at + "/card.png", ThumbnailWidth: preview.Width, ThumbnailHeight: preview.Height,

@@ -39,7 +39,7 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 		s.Refuse(w, r, http.StatusNotFound)
 		return
 	}
-	link := s.URL + "/r/" + string(c.Room)
+	link := c.Link(s.URL)
 	if passage := passageQuery(r.URL.Query()); passage != "" && c.Replay.Playable {
 		c, link = c.AsPassage(0), link+passage
 	}

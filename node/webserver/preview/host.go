@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/internal/roomlink"
 	"rotunda/node/webserver/brand"
 )
 
@@ -37,7 +38,7 @@ func HostPreview(p Profile, name, language, live string) Preview {
 
 // HostTags returns the lines of HTML for the head of a host's page. c is a result of HostPreview.
 func (s *Server) HostTags(c Preview) string {
-	w, link := wordsOf(c.Language), s.cfg.URL+"/u/"+string(c.Profile.User)
+	w, link := wordsOf(c.Language), roomlink.Host(s.cfg.URL, c.Profile.User)
 	p := page{url: link, title: cmp.Or(plain(c.Host), s.cfg.Brand.Title()), description: plain(c.Profile.Bio), picture: link + "/card.png?v=" + c.version()}
 	if c.State == room.Live {
 		p.description = w.live + " · \u2068" + plain(c.Title) + "\u2069"

@@ -6,17 +6,20 @@
 package preview
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/internal/roomlink"
 )
 
 // Preview is what is shown of one room. Two of the same room that are equal look alike.
 type Preview struct {
 	Room      rotunda.RoomID
+	Base      string // of links to the room; empty: that of the page
 	Title     string
 	Host      string // name; empty: not known
 	State     room.Phase
@@ -132,3 +135,6 @@ func (c Preview) Describe() string {
 	}
 	return strings.Join(said, " · ")
 }
+
+// Link returns the link to the room. base applies if c has none.
+func (c Preview) Link(base string) string { return roomlink.Room(cmp.Or(c.Base, base), c.Room) }

@@ -7,6 +7,7 @@ import (
 	"unicode"
 
 	"rotunda"
+	"rotunda/internal/roomlink"
 	"rotunda/node/webserver/brand"
 )
 
@@ -48,7 +49,7 @@ func (p page) tags() string {
 
 // pageOf is the page of a room that is shown. The picture's address has what it shows in it, so that a changed one is fetched anew.
 func pageOf(base string, c Preview) page {
-	link := base + "/r/" + string(c.Room)
+	link := c.Link(base)
 	description := c.Describe()
 	if bio := plain(c.Profile.Bio); bio != "" {
 		description += " · \u2068" + bio + "\u2069"
@@ -60,7 +61,7 @@ func pageOf(base string, c Preview) page {
 func pageOfNone(base string, id rotunda.RoomID) page {
 	p := page{site: product, url: base + "/", title: product, description: lead, picture: base + "/card.png"}
 	if id.Valid() == nil {
-		p.url = base + "/r/" + string(id)
+		p.url = roomlink.Room(base, id)
 	}
 	return p
 }

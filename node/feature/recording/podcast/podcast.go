@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"rotunda/internal/roomlink"
+
 	"rotunda"
 )
 
@@ -31,6 +33,7 @@ type Show struct {
 type Episode struct {
 	Tags
 	Room        rotunda.RoomID
+	Base        string   // of the link to the room; empty: that of the feed
 	Description string   // plain text; empty: the title is used
 	File        string   // the last element of the audio's URL
 	Type        string   // the file's media type
@@ -51,7 +54,7 @@ const description = "Recordings of live audio rooms"
 func Write(w io.Writer, base string, s Show) error {
 	name := cmp.Or(s.Name, s.Service, "Rotunda")
 	self := base + "/feeds/" + url.PathEscape(string(s.Host)) + ".xml"
-	page, cover := base+"/u/"+url.PathEscape(string(s.Host)), itunesImage{Href: base + "/cover.png"}
+	page, cover := roomlink.Host(base, s.Host), itunesImage{Href: base + "/cover.png"}
 	if s.Avatar != "" { // directories need a file extension, and load a cover again only if its URL changes
 		cover.Href = fmt.Sprintf("%s/covers/%.8x.jpg", page, sha256.Sum256([]byte(s.Avatar+name)))
 	}
@@ -71,7 +74,7 @@ func Write(w io.Writer, base string, s Show) error {
 		out.Channel.Language = "en"
 	}
 	for _, e := range s.Episodes {
-		link := base + "/r/" + string(e.Room)
+		link := roomlink.Room(cmp.Or(e.Base, base), e.Room)
 		i := item{
 			Title: e.Title, Link: link, GUID: guid{"false", string(e.Room)}, Date: e.Date.UTC().Format(time.RFC1123Z), Duration: int(e.Length.Seconds()),
 			Description: asHTML(cmp.Or(e.Description, e.Title)),
