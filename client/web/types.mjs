@@ -15,7 +15,7 @@ export async function clientTypes() {
   try {
     const { status, stdout } = spawnSync(
       path.join(here, "node_modules/.bin/tsc"),
-      ["-p", here, "--rootDir", here, "--noCheck", "--declaration", "--emitDeclarationOnly", "--noEmit", "false", "--outDir", out],
+      ["-p", here, "--rootDir", here, "--noCheck", "--declaration", "--emitDeclarationOnly", "--stripInternal", "--noEmit", "false", "--outDir", out],
       { encoding: "utf8" },
     );
     if (status !== 0) throw new Error(`tsc: ${stdout}`);

@@ -1,3 +1,4 @@
+import { BackButton } from "./back.ts";
 import type { Door, Identity, Profile } from "./client/core/api.ts";
 import { claimsOf, isGuest } from "./client/core/api.ts";
 import { Clock } from "./client/core/clock.ts";
@@ -25,6 +26,7 @@ import { explain } from "./text/explain.ts";
 import { hostLinkPrefix, linkExpiry } from "./text/link-expiry.ts";
 import { tell } from "./text/tell.ts";
 import { chosenElsewhere, language, remember, speak, text } from "./text/text.ts";
+import { markField } from "./ui/shared/field-error.ts";
 
 /** What comes in this long after each other is said together by the live region. */
 const announceMs = 700;
@@ -54,6 +56,7 @@ export interface AppState {
   visit: number; // changes when the user becomes known after a screen has loaded, which then loads again
   handoff: { from: string; to: string; listeners: number } | null; // an ended room whose host sends its listeners to another
   created: string | null; // a room this person opened just now, to be entered without another tap
+  renaming: boolean; // the user is entering another name, and keeps their identity until they submit it
   recoveryKey: string; // the replacement of a signed-out guest's key, while it is shown
 }
 
@@ -62,6 +65,7 @@ export class App {
   readonly state: Store<AppState>;
   readonly route = new Route(location.origin, placeOf(location.href).pin);
   readonly clock = new Clock();
+  readonly back = new BackButton();
   readonly api: PageApi;
   readonly profiles: Profiles;
   lobby: Lobby | undefined; // created by lobbyOf, which loads on demand
@@ -85,13 +89,13 @@ export class App {
   constructor() {
     const place = placeOf(location.href);
     this.state = new Store<AppState>({
-      place, identity: undefined, door: undefined, notes: [], announcement: "", language, visit: 0, handoff: null, created: null, recoveryKey: "",
+      place, identity: undefined, door: undefined, notes: [], announcement: "", language, visit: 0, handoff: null, created: null, renaming: false, recoveryKey: "",
     });
     this.api = this.#apiFor(() => this.state.value.identity);
     this.profiles = new Profiles(this.api);
     this.#arrive();
     void this.#knock();
-    window.addEventListener("popstate", () => this.#arrive());
+    window.addEventListener("popstate", ({ state }) => this.back.popped(state) || this.#arrive());
     window.addEventListener("storage", ({ key }) => key === signedOutKey && location.reload());
     document.addEventListener("visibilitychange", () => document.hidden || this.#checkName());
     this.profiles.store.subscribe(() => this.#adoptName());
@@ -101,7 +105,7 @@ export class App {
   /** go shows another place without loading the page again, so that the tap that led there still counts. */
   go(path: string, created: string | null = null): void {
     if (location.pathname === "/" && this.lobby) this.lobby.scrolled = window.scrollY;
-    history.pushState(null, "", path);
+    this.back.push(path);
     this.state.set({ created });
     this.#arrive();
     window.scrollTo(0, 0);
@@ -216,6 +220,8 @@ export class App {
 
   /** identify makes the person a guest of that name, unless there is an identity already. Where only accounts come in, it goes there. */
   async identify(name: string): Promise<Identity> {
+    if (this.state.value.renaming) this.forget();
+    this.state.set({ renaming: false });
     const { identity, door } = this.state.value;
     if (identity && this.unnamed) {
       this.renamed((await this.api.editProfile({ name: name.trim() })).name ?? name.trim());
@@ -283,7 +289,7 @@ export class App {
       this.note(error instanceof Problem ? text.share.taken : explain(error), true);
     }
     if (this.state.value.place !== place) return; // the user has gone elsewhere
-    history.replaceState(null, "", withoutKey(location.href));
+    this.back.replace(withoutKey(location.href));
     if (place.room !== null) keepKey(place.room, "");
     this.state.set({ place: { ...place, key: "" } });
   }
@@ -364,7 +370,9 @@ export class App {
       this.note(text.trouble.name, true);
       return;
     }
-    this.note(explain(error), true);
+    const words = explain(error);
+    if (error instanceof Problem && markField(error.field, words)) this.say(words);
+    else this.note(words, true);
   }
 
   /** note queues a short text for display, and announces it. An error goes first. */

@@ -5,9 +5,9 @@ import { App } from "./app.ts";
 import { ownAudioSession } from "./client/media/call-mode.ts";
 import { loadAllText, markNames, speak, text, wanted } from "./text/text.ts";
 import { AppContext, prefetching, useApp, useLater, useStore } from "./ui/shared/hooks.ts";
-import { ignoreDoubleClicks } from "./ui/shared/double-click.ts";
 import { keepFocus } from "./ui/shared/focus.ts";
 import { FloatingNotes } from "./ui/shared/notes.tsx";
+import { ignoreSecondTaps } from "./ui/shared/second-tap.ts";
 import { Room } from "./ui/room/room.tsx";
 import { surviveTranslation } from "./ui/shared/translation.ts";
 
@@ -82,7 +82,7 @@ async function begin(root: HTMLElement): Promise<void> {
   surviveTranslation();
   ownAudioSession();
   keepFocus();
-  ignoreDoubleClicks();
+  ignoreSecondTaps();
   markNames();
   await speak(wanted()).catch(() => speak("en"));
   if (location.pathname === "/") await Promise.all([loadLobby(), loadAllText()]); // a failure reloads the page, as for the main script

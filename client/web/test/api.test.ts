@@ -25,6 +25,13 @@ function api(answer: () => Response, token: string | undefined = "t.o.k"): { api
 const header = (asked: Asked | undefined, name: string) => (asked?.init.headers as Record<string, string> | undefined)?.[name];
 
 describe("api", () => {
+  test("the probe of a private room has its token in a header, because the route refuses the parameter", async () => {
+    const { api: client, asked } = api(() => new Response("{}"));
+    await client.serves("http://other", "pv-k3", AbortSignal.timeout(1_000));
+    await client.serves("http://other", "k3", AbortSignal.timeout(1_000));
+    assert.deepEqual(asked.map((each) => [each.url, header(each, "Authorization")]), [["http://other/v1/rooms/pv-k3", "Bearer t.o.k"], ["http://other/v1/rooms/k3", undefined]]);
+  });
+
   test("commands carry the token and escape what they are given", async () => {
     const { api: client, asked } = api(() => new Response(null, { status: 204 }));
     const room = client.of("k3");

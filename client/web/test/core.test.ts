@@ -7,7 +7,7 @@ import { advance, off, phaseOf } from "../src/client/core/line.ts";
 import type { Json } from "../src/client/core/merge-patch.ts";
 import { mergePatch } from "../src/client/core/merge-patch.ts";
 import { initials, tint, tints } from "../src/client/core/person.ts";
-import { linkOf, newKey, placeOf, signInOf, speakersLinkOf, withoutKey, withoutSignIn, withoutToken } from "../src/client/core/place.ts";
+import { linkOf, newKey, placeOf, signInOf, withoutKey, withoutSignIn, withoutToken } from "../src/client/core/place.ts";
 import { Route } from "../src/client/core/route.ts";
 import { holdMs, Speaking } from "../src/client/core/speaking.ts";
 import { EventParser } from "../src/client/core/sse.ts";
@@ -256,7 +256,7 @@ describe("links", () => {
     assert.deepEqual(placeOf("http://n/r/k3?token=a.b.c&raw=0"), { room: "k3", token: "a.b.c", speak: false, key: "", invitation: "", raw: false, pin: false, signIn: null });
     assert.deepEqual(placeOf("http://n/r/k3#token=a.b.c"), { room: "k3", token: "a.b.c", speak: false, key: "", invitation: "", raw: false, pin: false, signIn: null });
     assert.equal(placeOf("http://n/r/a/b").room, null);
-    const link = speakersLinkOf("http://n", "k3", newKey(new Uint8Array(18).fill(251)));
+    const link = `http://n/r/k3#speak=${newKey(new Uint8Array(18).fill(251))}`;
     assert.equal(link, "http://n/r/k3#speak=-_v7-_v7-_v7-_v7-_v7-_v7");
     assert.deepEqual(placeOf(link), { room: "k3", token: null, speak: false, key: "-_v7-_v7-_v7-_v7-_v7-_v7", invitation: "", raw: false, pin: false, signIn: null });
     assert.equal(withoutKey(`${link}&token=a.b.c`), "http://n/r/k3#token=a.b.c");
@@ -282,7 +282,7 @@ describe("links", () => {
     assert.equal(placeOf("http://n/#toString").signIn, null);
     assert.equal(withoutSignIn("http://n/r/k3?speak#signed-in", ""), "http://n/r/k3?speak");
     const key = "AAAAAAAAAAAAAAAAAAAAAAAA";
-    assert.equal(withoutSignIn("http://n/r/k3#sign-in-cancelled", key), speakersLinkOf("http://n", "k3", key));
+    assert.equal(withoutSignIn("http://n/r/k3#sign-in-cancelled", key), `http://n/r/k3#speak=${key}`);
     assert.equal(placeOf(withoutSignIn("http://n/r/k3#signed-in", key)).key, key);
     assert.equal(signInOf("http://n/r/k3?speak&raw=0#x"), "/v1/sign-in?return=%2Fr%2Fk3%3Fspeak%26raw%3D0");
   });

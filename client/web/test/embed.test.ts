@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CardSource, inLocalTime, localTime } from "../src/embed-card.ts";
+import { CardSource, inLocalTime, localTime } from "../src/client/core/embed-card.ts";
 
 test("an embedded player moves to another core node, and never to an edge", async () => {
   const asked: string[] = [];

@@ -10,7 +10,7 @@ test("a vote is sent again until a node answers, but not after a refusal", async
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const failures = [new TypeError("Failed to fetch"), new Problem(504, "", "outcome-unknown"), null, new Problem(409, "", "poll-closed")];
   const paths: string[] = [];
-  const send = async <T>(_method: string, path: string): Promise<T> => {
+  const send = async <T>(_method: string, path: string, _body?: unknown): Promise<T> => {
     paths.push(path);
     const failure = failures.shift();
     if (failure) throw failure;

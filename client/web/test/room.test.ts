@@ -673,21 +673,10 @@ describe("expected wait", () => {
   const ago = (seconds: number) => new Date(now - seconds * 1000).toISOString();
   const wait = (queue: View["queue"], place: number) => expectedWait(asView({ id: "k3", seq: 1, ...(queue && { queue }) }), place, now);
 
-  test("is not known before there was an answer", () => {
+  test("is known only for timed turns", () => {
     assert.equal(wait(undefined, 1), undefined);
     assert.equal(wait({ waiting: 2, eachSeconds: null, since: ago(9) }, 2), undefined);
-    assert.equal(wait({ waiting: 2, since: ago(9) }, 2), undefined, "a patch has taken the null away");
-  });
-  test("is what answers took of late, or what the first in line has waited", () => {
-    assert.equal(wait({ waiting: 2, eachSeconds: 30, since: ago(3) }, 2), 60);
-    assert.equal(wait({ waiting: 1, eachSeconds: 30, since: ago(45) }, 1), 45);
-    assert.equal(wait({ waiting: 0, eachSeconds: 40, since: null, nextAt: null }, 1), 40);
-    assert.equal(wait({ waiting: 1, eachSeconds: 30, since: ago(9 * 3600) }, 1), 4 * 3600);
-  });
-  test("falls by only one place when a slow answer arrives", () => {
-    const mean = (7 * 20 + 180) / 8;
-    assert.equal(wait({ waiting: 20, eachSeconds: 20, since: ago(180) }, 20), 20 * mean);
-    assert.equal(wait({ waiting: 19, eachSeconds: mean, since: ago(0) }, 19), 19 * mean);
+    assert.equal(wait({ waiting: 20, eachSeconds: 3, since: ago(3), nextAt: null }, 20), undefined);
   });
   test("follows a turn that the queue's summary does not have yet", () => {
     const view = asView({ id: "k3", seq: 1, queue: { waiting: 0, eachSeconds: 1 }, rotation: { turnSeconds: 600, until: ago(-590) } });

@@ -75,7 +75,8 @@ test("a refusal is told in the person's language, not in the node's words", asyn
     explain(await readProblem(Response.json({ type: `urn:rotunda:problem:${type}`, title: "API words", detail: "name: invalid: API words", errors: code && [{ message: "API words", code }] }, { status })));
   assert.equal(await told(422, "invalid", "too-long"), en.refused.long);
   assert.equal(await told(422, "invalid", "blank"), en.refused.blank);
-  assert.equal(await told(422, "invalid"), en.trouble.unknown);
+  assert.equal(await told(422, "invalid", "not-a-link"), en.refused.notALink);
+  assert.equal(await told(422, "invalid"), en.refused.invalid);
   assert.equal(await told(403, "forbidden"), en.refused.forbidden);
   assert.equal(await told(503, "log-unavailable"), en.refused.unavailable);
   assert.equal(await told(418, "teapot"), en.trouble.unknown);

@@ -122,6 +122,8 @@ export interface RoomState {
     needsTap: boolean;
     /** WebRTC is not available, so the room plays as an HTTP stream, a few seconds behind. */
     delayed: boolean;
+    /** The user's position among the listeners who wait for a place in a full mesh, counted from 1. It is 0 if they are not waiting. */
+    position: number;
     /** How many seconds playback is behind the live room while it catches up, or 0. */
     behind: number;
     /** While the user is on stage, how well the listeners hear the room. It is null until one of them has reported. */
@@ -241,8 +243,10 @@ export declare class Problem extends Error {
     readonly after: number;
     /** Why somebody is banned, in the host's words; "" where they gave none. */
     readonly reason: string;
-    /** What is wrong with a text that somebody wrote: "too-long" or "blank"; "" where something else is. */
+    /** The fault in a text that the user wrote: "too-long", "blank" or "not-a-link". It is "" for other errors. */
     readonly code: string;
+    /** The member of the request's body that is invalid, such as "title", or "". */
+    field: string;
     /** The listener's position among those who wait for a place on the node, from 1. It is 0 if they are not in line. */
     position: number;
     /** The core nodes among bases. */
@@ -266,11 +270,6 @@ export declare class Problem extends Error {
  */
 export declare class RoomApi {
     #private;
-    constructor(path: string, call: Call);
-    /** send calls one of the room's routes and returns the response body. Parts that load on demand build their calls on it. */
-    send: <T>(method: string, path: string, body?: unknown) => Promise<T>;
-    /** read gets one of the room's resources. The status is 304 if etag is still its tag. */
-    read: (path: string, etag?: string) => Promise<Response>;
     end: () => Promise<void>;
     /** erase deletes what is known of a room that is over, for good. */
     erase: () => Promise<void>;
@@ -447,6 +446,14 @@ export interface View {
     } & AudiencePolicy;
     askers?: string[];
     startsAt?: string | null;
+    origin?: string;
+    operatorEnd?: {
+        reason?: string;
+    };
+    history?: Array<{
+        seq: number;
+        changed: string[];
+    }>;
     cancelled?: boolean;
     repeat?: Repeat;
     series?: string;
@@ -616,6 +623,8 @@ export type News = {
     is: "pin-proposed";
     name: string;
 } | {
+    is: "your-pin-declined";
+} | {
     is: "link-revoked-by-ban";
 } | {
     is: "link-revoked";
@@ -727,8 +736,6 @@ export interface Ban {
     reason: string;
     contact: string;
 }
-/** Call asks the node at base, or the one that is used now. */
-export type Call = (method: string, path: string, body?: unknown, base?: string, etag?: string) => Promise<Response>;
 /** The scheduled or live occurrence that follows an ended room. pending is true while it is being created. */
 export interface NextOccurrence {
     next?: {
@@ -768,6 +775,7 @@ export interface Decision {
     role?: Role;
     ban?: boolean;
     title?: string;
+    policy?: Record<string, unknown>;
     url?: string;
     language?: string;
     reason?: string;

@@ -45,6 +45,7 @@ const initialState: RoomState = {
   language: "",
   interprets: "",
   listeners: 0,
+  position: 0,
   reactions: {},
   asking: [],
   bots: [],

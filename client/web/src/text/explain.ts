@@ -45,7 +45,7 @@ function refusal({ slug, code, retryAt, ban, message }: Problem): string {
   if (ban) return explainBan(ban);
   switch (slug) {
     case "invalid":
-      return code === "too-long" ? say.long : code === "blank" ? say.blank : text.trouble.unknown;
+      return code === "too-long" ? say.long : code === "blank" ? say.blank : code === "not-a-link" ? say.notALink : say.invalid;
     case "forbidden": // a raid has no problem type of its own
       return message.includes("cannot join during a raid") ? say.raid : say.forbidden;
     case "operator-only":

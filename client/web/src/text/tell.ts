@@ -41,6 +41,8 @@ export function tell(news: News): string {
       return say.yourTurnEnds;
     case "pin-proposed":
       return say.pinProposed({ name: news.name });
+    case "your-pin-declined":
+      return say.pinDeclined;
     case "link-revoked-by-ban":
       return say.linksRetired;
     case "link-revoked":

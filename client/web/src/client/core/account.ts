@@ -1,4 +1,5 @@
 import type { Api, Identity } from "./api.ts";
+import type { Call, Routes } from "./calls.ts";
 import { readProblem } from "./problem.ts";
 
 /** A token that signs a guest in on another device. */
@@ -8,7 +9,7 @@ export interface Transfer {
 }
 
 /** call sends a request to the node that served the page, because no other node receives the guest's cookies. */
-async function call(method: string, path: string, token?: string, body?: unknown): Promise<Response> {
+async function call(...[method, path, token, body]: Call<Routes, [token?: string | undefined, body?: unknown]>): Promise<Response> {
   const headers = { ...(token ? { Authorization: `Bearer ${token}` } : {}), ...(body ? { "Content-Type": "application/json" } : {}) };
   const response = await fetch(path, { method, headers, body: body ? JSON.stringify(body) : null, signal: AbortSignal.timeout(10_000) });
   if (!response.ok) throw await readProblem(response);
@@ -37,7 +38,7 @@ export function isRecoveryKey(transfer: string): boolean {
 
 /** redeemTransfer signs this browser in as the guest who created a transfer token or a recovery key. */
 export async function redeemTransfer(transfer: string): Promise<Identity> {
-  const [kind, body] = isRecoveryKey(transfer) ? ["recovery", { key: transfer }] : ["transfers", { transfer }];
+  const [kind, body] = isRecoveryKey(transfer) ? (["recovery", { key: transfer }] as const) : (["transfers", { transfer }] as const);
   const { user, name, token } = (await (await call("POST", `/v1/guests/${kind}/redeem`, undefined, body)).json()) as Identity;
   return { user, name, token };
 }

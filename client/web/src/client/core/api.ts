@@ -1,3 +1,5 @@
+import type { Call, Routes, Segment } from "./calls.ts";
+import { query, segment } from "./calls.ts";
 import { Clock } from "./clock.ts";
 import { isPrivate } from "./place.ts";
 import { RoomApi } from "./room-api.ts";
@@ -18,7 +20,7 @@ export type Summary = Pick<Schema<"RoomSummary">, "id" | "state" | "title" | "ho
 /** What a list of rooms is to have. Languages put live rooms into the order that suits somebody who speaks these. */
 export interface Listing {
   state?: "live" | "scheduled" | "ended";
-  filter?: Array<[name: string, value: string]>; // further query parameters, such as host, mine and replay
+  filter?: { order?: "agenda"; host?: readonly string[]; onStage?: boolean; mine?: boolean; replay?: string };
   tag?: string;
   search?: string;
   languages?: readonly string[];
@@ -151,7 +153,7 @@ export class Api {
 
   /** door answers how people come in. */
   door(): Promise<Door> {
-    return this.#json("GET", "/v1/door");
+    return this.request("GET", "/v1/door");
   }
 
   /** signedIn answers who has just come back from signing in, once. */
@@ -162,8 +164,8 @@ export class Api {
 
   /** of is everything that can be done in one room. observe is called as each request starts. */
   of(room: string, observe?: (method: string, path: string, done: Promise<unknown>) => void): RoomApi {
-    return new RoomApi(roomPath(room), (method, path, ...rest) => {
-      const done = this.#call(method, path, ...rest);
+    return new RoomApi((method, path, ...rest) => {
+      const done = this.#call(method, roomPath(room) + path, ...rest);
       observe?.(method, path, done);
       return done;
     });
@@ -175,7 +177,7 @@ export class Api {
   }
 
   async room(room: string): Promise<View> {
-    return asView(await this.#json("GET", roomPath(room)));
+    return asView(await this.request("GET", roomPath(room)));
   }
 
   async edges(room: string): Promise<Edge[]> {
@@ -187,65 +189,69 @@ export class Api {
     return this.#nodes("/regions", room);
   }
 
-  async #nodes<T extends { edges?: Edge[] | null }>(list: string, room: string): Promise<T> {
+  async #nodes<T extends { edges?: Edge[] | null }>(list: "" | "/regions", room: string): Promise<T> {
     const base = this.#base();
-    const body = await this.#json<T>("GET", `/v1/edges${list}?room=${encodeURIComponent(room)}`);
+    const body = await this.request<T>("GET", `/v1/edges${list}${query({ room })}`);
     this.#trust?.learn(base, body.edges ?? [], room, this.#token());
     return body;
   }
 
   /** ping asks one node, of any address, for an answer at once. */
   async ping(base: string, signal: AbortSignal): Promise<void> {
-    const response = await this.#fetch(`${base}/v1/ping`, { signal, cache: "no-store" });
+    const response = await this.#fetch(base + ("/v1/ping" satisfies Routes["GET"]), { signal, cache: "no-store" });
     if (!response.ok) throw await readProblem(response); // a proxy in front of a dead node answers fast
   }
 
   /**
    * serves asks one node, of any address, whether it can serve a room now: one that has it answers at once, and another one fetches it
-   * for who comes next. The request is so plain that a browser sends it without asking before (CORS).
+   * for who comes next. For a public room, the request has no headers, and so needs no CORS preflight.
    */
   async serves(base: string, room: string, signal: AbortSignal): Promise<void> {
-    const response = await this.#fetch(this.#forPlayer(base + roomPath(room), room), { signal, cache: "no-store" });
+    const response = await this.#fetch(this.withKey(base + roomPath(room)), { signal, cache: "no-store", headers: isPrivate(room) ? this.#authorization() : {} });
     if (!response.ok) throw await readProblem(response);
     await response.body?.cancel();
   }
 
   /** delivers rejects if a node cannot get a live room's audio. An isolated node refuses listeners but still admits speakers, so these ask first. */
   async delivers(base: string, room: string, signal: AbortSignal): Promise<void> {
-    const response = await this.#fetch(this.#forPlayer(`${base}${roomPath(room)}/listen.opus`, room), { method: "HEAD", signal, cache: "no-store" });
+    const response = await this.#fetch(this.#listenUrl(base, room), { method: "HEAD", signal, cache: "no-store" });
     if (!response.ok) throw await readProblem(response);
   }
 
   /** stream returns the URL of a live room's HTTP stream. If identified is set, the URL has the user's token in any room. */
   stream(base: string, room: string, identified?: boolean, language = ""): string {
-    return this.guarded(this.#forPlayer(withParameter(`${base}${roomPath(room)}/listen.opus`, "lang", language), room, identified));
+    return this.guarded(this.#listenUrl(base, room, identified, language));
   }
 
   /** events opens the room's feed after `lastId` ("" for a snapshot). It stays open until signal aborts it. */
   async events(room: string, lastId: string, signal: AbortSignal): Promise<Response> {
     const headers: Record<string, string> = { Accept: "text/event-stream" };
     if (lastId !== "") headers["Last-Event-ID"] = lastId;
-    return this.ask(`${roomPath(room)}/events?brief=true`, { headers, signal, cache: "no-store" });
+    return this.ask("GET", `${roomPath(room)}/events${query({ brief: true })}`, { headers, signal, cache: "no-store" });
   }
 
   /** captions opens the room's caption stream. It stays open until signal aborts. */
-  captions(room: string, query: URLSearchParams, signal: AbortSignal): Promise<Response> {
-    return this.ask(`${roomPath(room)}/captions?${query}`, { headers: { Accept: "text/event-stream" }, signal, cache: "no-store" });
+  captions(room: string, parameters: { lang: string; after: string; pass: string }, signal: AbortSignal): Promise<Response> {
+    return this.ask("GET", `${roomPath(room)}/captions${query(parameters)}`, { headers: { Accept: "text/event-stream" }, signal, cache: "no-store" });
   }
 
   /**
    * playback sends a playback report to the node at base. Without a report, it fetches how well the room is heard.
-   * resource is "/whep/ID" for an anonymous listener.
+   * An anonymous listener passes the ID of their session.
    */
-  async playback<T>(base: string, room: string, report?: object, resource = ""): Promise<T> {
-    const post = report && { method: "POST", body: JSON.stringify(report), headers: { "Content-Type": "application/json" }, keepalive: true };
-    return (await this.ask(`${roomPath(room)}${resource}/playback`, { ...post, signal: AbortSignal.timeout(4_000) }, base)).json() as Promise<T>;
+  async playback<T>(base: string, room: string, report?: object, session?: string): Promise<T> {
+    const signal = AbortSignal.timeout(4_000);
+    const path = `${roomPath(room)}/playback` as const;
+    const post = { body: JSON.stringify(report), headers: { "Content-Type": "application/json" }, keepalive: true, signal };
+    const response = report
+      ? this.ask("POST", session === undefined ? path : `${roomPath(room)}/whep/${segment(session)}/playback`, post, base)
+      : this.ask("GET", path, { signal }, base);
+    return (await response).json() as Promise<T>;
   }
 
   /** catchUp opens a node's stream of missed audio. Empty parameters are omitted. */
-  catchUp(base: string, room: string, query: Record<string, string>, signal: AbortSignal): Promise<Response> {
-    const parameters = new URLSearchParams(Object.entries(query).filter(([, value]) => value));
-    return this.ask(`${roomPath(room)}/catch-up?${parameters}`, { signal, cache: "no-store" }, base);
+  catchUp(base: string, room: string, parameters: { since?: string; session?: string; lang: string; pass: string }, signal: AbortSignal): Promise<Response> {
+    return this.ask("GET", `${roomPath(room)}/catch-up${query(parameters)}`, { signal, cache: "no-store" }, base);
   }
 
   /**
@@ -256,10 +262,12 @@ export class Api {
    * session from which a microphone reconnects.
    */
   async offer(base: string, room: string, kind: "whip" | "whep", sdp: string, signal: AbortSignal, pass = "", moved = "", saveData = false, language = "", replaces = "", flags: readonly OfferFlag[] = []): Promise<Offered> {
-    const query = kind === "whip" ? "muted" : [pass && `pass=${pass}`, moved && `moved=${moved}`, saveData && "save-data", ...flags, language && `lang=${language}`].filter(Boolean).join("&");
-    const path = withParameter(`${roomPath(room)}/${kind}${query && `?${query}`}`, "replaces", replaces);
-    const init = { method: "POST", headers: { "Content-Type": "application/sdp" }, body: sdp, signal };
-    const response = await this.ask(path, init, base);
+    const options: Partial<Record<OfferFlag, boolean>> = Object.fromEntries(flags.map((flag) => [flag, true]));
+    const path: Routes["POST"] =
+      kind === "whip"
+        ? `${roomPath(room)}/whip${query({ muted: true, replaces })}`
+        : `${roomPath(room)}/whep${query({ pass, moved, "save-data": saveData, ...options, lang: language })}`;
+    const response = await this.ask("POST", path, { headers: { "Content-Type": "application/sdp" }, body: sdp, signal }, base);
     const location = new URL(response.headers.get("Location") ?? "", response.url || base + path);
     // Later requests go there with a token, so an edge must not be able to name another resource.
     const valid = /^(.*)\/[\w-]+$/.exec(location.pathname)?.[1] === `${roomPath(room)}/${kind}`;
@@ -273,7 +281,7 @@ export class Api {
 
   /** start makes a session that was opened with "hold" join its room. */
   async start(session: string, signal: AbortSignal): Promise<void> {
-    await this.ask("/start", { method: "POST", signal }, session);
+    await this.#send("POST", "/start", { signal }, session);
   }
 
   /** hangUp ends a session. It is the last thing said on a page that may be closing, so nobody waits for it. */
@@ -295,16 +303,13 @@ export class Api {
   }
 
   /** request calls a JSON route that has no method here. On-demand parts of the page use it. */
-  request<T>(method: string, path: string, body?: unknown): Promise<T> {
-    return this.#json(method, path, body);
-  }
-
-  async #json<T>(method: string, path: string, body?: unknown): Promise<T> {
-    return (await (await this.#call(method, path, body)).json()) as T;
+  async request<T>(...[method, path, body]: Call<Routes>): Promise<T> {
+    const response = await this.#call(method, path, body);
+    return (response.status === 204 ? undefined : await response.json()) as T;
   }
 
   /** withCookies posts to the page's own node, and to the current one only if that is unavailable. */
-  async #withCookies<T>(path: string, body?: unknown): Promise<T> {
+  async #withCookies<T>(path: Routes["POST"], body?: unknown): Promise<T> {
     if (this.#own !== undefined && this.#own !== this.#base()) {
       try {
         return (await (await this.#call("POST", path, body, this.#own)).json()) as T;
@@ -312,25 +317,30 @@ export class Api {
         if (error instanceof Problem && error.status < 500) throw error;
       }
     }
-    return this.#json("POST", path, body);
+    return this.request("POST", path, body);
   }
 
   async #call(method: string, path: string, body?: unknown, base?: string, etag?: string): Promise<Response> {
-    const init: RequestInit = { method, signal: AbortSignal.timeout(timeoutMs), headers: { Accept: "application/json", ...(etag && { "If-None-Match": etag }) } };
+    const init: RequestInit = { signal: AbortSignal.timeout(timeoutMs), headers: { Accept: "application/json", ...(etag && { "If-None-Match": etag }) } };
     if (body !== undefined) {
       init.headers = { Accept: "application/json", "Content-Type": "application/json" };
       init.body = JSON.stringify(body);
     }
-    const response = await this.ask(path, init, base);
+    const response = await this.#send(method, path, init, base);
     if (method !== "GET") this.#writes.record(roomOf(response.headers.get("Location") ?? path), response.headers.get("ETag"));
     return response;
   }
 
-  protected async ask(path: string, init: RequestInit, base = this.#base()): Promise<Response> {
-    const after = (init.method ?? "GET") === "GET" ? this.#writes.after(roomOf(path)) : undefined;
+  protected ask(...[method, path, init, base]: Call<Routes, [init: RequestInit, base?: string]>): Promise<Response> {
+    return this.#send(method, path, init, base);
+  }
+
+  async #send(method: string, path: string, init: RequestInit, base = this.#base()): Promise<Response> {
+    const after = method === "GET" ? this.#writes.after(roomOf(path)) : undefined;
     const response = await this.#fetch(this.withKey(base + path), {
       credentials: "same-origin", // the cookie by which a guest stays the same guest
       ...init,
+      method,
       headers: { ...(init.headers as Record<string, string> | undefined), ...this.#authorization(), ...(after && { "Rotunda-After": after }) },
     });
     this.clock.observe(response.headers.get("Date"));
@@ -349,9 +359,10 @@ export class Api {
     return withParameter(url, "key", isPrivate(room) ? this.#key?.(room) : "");
   }
 
-  /** forPlayer puts what admits the user to a private room into a URL, for requests without headers. */
-  #forPlayer(url: string, room: string, identified?: boolean): string {
-    return withParameter(this.withKey(url), "token", identified || isPrivate(room) ? this.#token() : "");
+  /** listenUrl returns the URL of a room's HTTP stream. Players send no headers, so it contains what admits the user to a private room. */
+  #listenUrl(base: string, room: string, identified?: boolean, lang = ""): string {
+    const token = identified || isPrivate(room) ? this.#token() : "";
+    return this.withKey(base + (`${roomPath(room)}/listen.opus${query({ lang, token })}` satisfies Routes["GET"]));
   }
 
   #authorization(): Record<string, string> {
@@ -369,8 +380,8 @@ function roomOf(path: string): string {
   return /^\/v1\/rooms\/([\w-]+)/.exec(path)?.[1] ?? "";
 }
 
-export function roomPath(room: string): string {
-  return `/v1/rooms/${encodeURIComponent(room)}`;
+export function roomPath(room: string): `/v1/rooms/${Segment}` {
+  return `/v1/rooms/${segment(room)}`;
 }
 
 /** isGuest reports whether somebody came with no more than a name. */

@@ -1,11 +1,12 @@
 import type { Summary } from "./api.ts";
+import { segment } from "./calls.ts";
 import type { RoomApi } from "./room-api.ts";
 import type { HandoffRequest, View } from "./view.ts";
 
 /** How long a listener has to decline a handoff, in seconds. */
 export const declineSeconds = 10;
 
-const requestOf = (user: string): string => `/handoff-requests/${encodeURIComponent(user)}`;
+const requestOf = (user: string) => `/handoff-requests/${segment(user)}` as const;
 
 /** requestHandoff asks the target's host to receive the listeners of the room `from`. */
 export function requestHandoff(target: RoomApi, from: string): Promise<HandoffRequest> {

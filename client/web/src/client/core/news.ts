@@ -22,6 +22,7 @@ export type News =
   | { is: "your-turn"; seconds: number }
   | { is: "your-turn-ends" }
   | { is: "pin-proposed"; name: string } // told to those who can approve
+  | { is: "your-pin-declined" }
   | { is: "link-revoked-by-ban" }
   | { is: "link-revoked"; link: LinkKind; name: string } // its creator is no longer a host or co-host; name is "" if unknown
   | { is: "started" }
@@ -58,6 +59,8 @@ export function newsOf(before: View, after: View, change: Change | null, me: str
     if (mine?.muted && mineBefore && !mineBefore.muted && change?.by !== me && !reassigned) news.push(ofMute(after, change, me, previous));
     if (onStage(was) && onStage(now) && was !== now) news.push({ is: "you-role", role: now });
     if (!before.invitations[me] && after.invitations[me]) news.push({ is: "you-invited", ...(language && { language }) });
+    const declined = Object.entries(before.pins).some(([id, pin]) => pin.user === me && !pin.approved && !after.pins[id]);
+    if (declined && change?.by !== me && onStage(now)) news.push({ is: "your-pin-declined" });
     news.push(...ofTurn(before, after, me));
   }
   news.push(...ofWarnings(before, after, me));

@@ -1,4 +1,6 @@
 // The operator API under /v1/operator. Only the console uses it. docs/reference/openapi.json describes every field.
+import type { Call, OperatorRoutes, Routes } from "./calls.ts";
+import { query, segment } from "./calls.ts";
 import type { Clock } from "./clock.ts";
 import { Problem, readProblem } from "./problem.ts";
 import type { Schema } from "./schema.ts";
@@ -194,7 +196,8 @@ interface Options {
   clock: Clock;
 }
 
-const segment = encodeURIComponent;
+/** Operation is the arguments of a call to a route that is below /v1/operator, or starts with /v1/. */
+type Operation<Rest extends unknown[]> = Call<OperatorRoutes, Rest> | Call<Routes, Rest>;
 
 /** urlOf resolves a route, which is below /v1/operator unless it starts with /v1/. */
 const urlOf = (base: string, path: string): string => base + (path.startsWith("/v1/") ? path : `/v1/operator${path}`);
@@ -210,7 +213,7 @@ export class OperatorApi {
   }
 
   /** check resolves if the token is an operator's. */
-  check = (): Promise<void> => this.#call("GET", "/bans?limit=1");
+  check = (): Promise<void> => this.#call("GET", `/bans${query({ limit: 1 })}`);
 
   mesh = (): Promise<Mesh> => this.#call("GET", "/mesh");
   listenerSession = (code: string): Promise<Schema<"ListenerSession">> => this.#call("GET", `/sessions/${segment(code)}`);
@@ -219,10 +222,10 @@ export class OperatorApi {
   forget = (node: string): Promise<void> => this.#call("DELETE", `/nodes/${segment(node)}`);
   revokeNode = (node: string): Promise<void> => this.#call("POST", `/nodes/${segment(node)}/revoke`);
 
-  rooms = (q: string, cursor: string): Promise<Page<LiveRoom>> => this.#page("/rooms", "rooms", { q, cursor });
-  trace = (room: string): Promise<Trace> => this.#callRoom(room, "GET", "/trace");
-  stats = (room: string): Promise<RoomStats> => this.#callRoom(room, "GET", "/stats");
-  endRoom = (room: string, reason: string): Promise<void> => this.#callRoom(room, "POST", "/end", { reason });
+  rooms = (q: string, cursor: string): Promise<Page<LiveRoom>> => this.#page(`/rooms${query({ q, cursor })}`, "rooms");
+  trace = (room: string): Promise<Trace> => this.#callInRegion(room, "GET", `/rooms/${segment(room)}/trace`);
+  stats = (room: string): Promise<RoomStats> => this.#callInRegion(room, "GET", `/rooms/${segment(room)}/stats`);
+  endRoom = (room: string, reason: string): Promise<void> => this.#callInRegion(room, "POST", `/rooms/${segment(room)}/end`, { reason });
 
   /** listen returns the URL of a room's audio at the node with the given base URL. The node records the request in the audit log. */
   async listen(room: string, base = this.#options.base): Promise<string> {
@@ -232,20 +235,21 @@ export class OperatorApi {
 
   /** replay returns a URL of a room's recording that is valid for an hour. The node audits the request if the recording is private. */
   async replay(room: string, format: string): Promise<string> {
-    const path = `/v1/rooms/${segment(room)}/recording`;
+    const path = `/v1/rooms/${segment(room)}/recording` as const;
     const { token } = await this.#callInRegion<Schema<"DownloadToken">>(room, "POST", `${path}/download-token`);
-    return urlOf(this.#roomBases.get(room) ?? this.#options.base, `${path}/files/${segment(room)}.${format}?token=${token}`);
+    const file: Routes["GET"] = `${path}/files/${segment(`${room}.${format}`)}${query({ token })}`;
+    return urlOf(this.#roomBases.get(room) ?? this.#options.base, file);
   }
 
   reports = (state: "open" | "answered", cursor: string): Promise<Page<Report>> =>
-    this.#page("/reports", "reports", { state, order: state === "open" ? "oldest" : "newest", cursor });
+    this.#page(`/reports${query({ state, order: state === "open" ? "oldest" : "newest", cursor })}`, "reports");
   answer = (report: string, answer: string): Promise<void> => this.#call("POST", `/reports/${segment(report)}/ack`, { answer });
   evidence = (report: Report): Promise<Evidence> => this.#callInRegion(report.room, "GET", `/reports/${segment(report.id)}/evidence`);
   evidenceAudio = (report: Report, clip: string): Promise<Blob> =>
     this.#callInRegion(report.room, "GET", `/reports/${segment(report.id)}/evidence/${segment(clip)}`);
-  takeDown = (room: string, reason: string): Promise<void> => this.#callRoom(room, "POST", "/takedown", { reason });
-  findUsers = (q: string): Promise<Schema<"UsersBody">> => this.#call("GET", `/users?${new URLSearchParams({ q })}`);
-  bans = (cursor: string): Promise<Page<Ban>> => this.#page("/bans", "bans", { cursor });
+  takeDown = (room: string, reason: string): Promise<void> => this.#callInRegion(room, "POST", `/rooms/${segment(room)}/takedown`, { reason });
+  findUsers = (q: string): Promise<Schema<"UsersBody">> => this.#call("GET", `/users${query({ q })}`);
+  bans = (cursor: string): Promise<Page<Ban>> => this.#page(`/bans${query({ cursor })}`, "bans");
   ban = (user: string, reason: string): Promise<void> => this.#call("PUT", `/bans/${segment(user)}`, { reason });
   unban = (user: string): Promise<void> => this.#call("DELETE", `/bans/${segment(user)}`);
 
@@ -253,23 +257,18 @@ export class OperatorApi {
   testWebhook = (id: string): Promise<{ accepted: boolean; seconds: number; reason?: string }> =>
     this.#call("POST", `/webhooks/${segment(id)}/test`, undefined, slowTimeoutMs);
   retryWebhook = (id: string): Promise<void> => this.#call("POST", `/webhooks/${segment(id)}/replay`, {});
-  recordings = (cursor: string): Promise<Page<Recording>> => this.#page("/recordings", "recordings", { cursor }, slowTimeoutMs);
+  recordings = (cursor: string): Promise<Page<Recording>> => this.#page(`/recordings${query({ cursor })}`, "recordings", slowTimeoutMs);
   logSpace = (): Promise<LogSpace> => this.#call("GET", "/log/space", undefined, wholeLogTimeoutMs);
-  audit = (cursor: string): Promise<Page<AuditEntry>> => this.#page("/audit", "entries", { cursor });
+  audit = (cursor: string): Promise<Page<AuditEntry>> => this.#page(`/audit${query({ cursor })}`, "entries");
 
-  async #page<T>(path: string, field: string, query: Record<string, string>, timeout = timeoutMs): Promise<Page<T>> {
-    const search = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== ""));
-    const body = await this.#call<Record<string, unknown>>("GET", `${path}?${search}`, undefined, timeout);
+  async #page<T>(path: OperatorRoutes["GET"], field: string, timeout = timeoutMs): Promise<Page<T>> {
+    const body = await this.#call<Record<string, unknown>>("GET", path, undefined, timeout);
     return { items: body[field] as T[], next: (body["nextCursor"] as string | undefined) ?? "" };
   }
 
-  #callRoom<T>(room: string, method: string, path: string, body?: unknown): Promise<T> {
-    return this.#callInRegion(room, method, `/rooms/${segment(room)}${path}`, body);
-  }
-
   /** callInRegion makes a request about a room. If the room is restricted to other regions, it repeats the request at a core node there. */
-  async #callInRegion<T>(room: string, method: string, path: string, body?: unknown, first = this.#options.base): Promise<T> {
-    const call = () => this.#call<T>(method, path, body, timeoutMs, this.#roomBases.get(room) ?? first);
+  async #callInRegion<T>(room: string, ...[method, path, body, first = this.#options.base]: Operation<[body?: unknown, first?: string]>): Promise<T> {
+    const call = () => this.#send<T>(method, path, body, timeoutMs, this.#roomBases.get(room) ?? first);
     try {
       return await call();
     } catch (error) {
@@ -281,7 +280,11 @@ export class OperatorApi {
     }
   }
 
-  async #call<T>(method: string, path: string, body?: unknown, timeout = timeoutMs, base = this.#options.base): Promise<T> {
+  #call<T>(...[method, path, body, timeout]: Operation<[body?: unknown, timeout?: number]>): Promise<T> {
+    return this.#send(method, path, body, timeout);
+  }
+
+  async #send<T>(method: string, path: string, body?: unknown, timeout = timeoutMs, base = this.#options.base): Promise<T> {
     const response = await fetch(urlOf(base, path), {
       method,
       headers: { Authorization: `Bearer ${this.#options.token()}`, ...(body === undefined ? {} : { "Content-Type": "application/json" }) },

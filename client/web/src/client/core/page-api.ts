@@ -1,5 +1,7 @@
 import type { Listing, OwnProfile, OwnReport, Profile, Region, RoomDetails, Summary } from "./api.ts";
 import { Api, roomPath, timeoutMs } from "./api.ts";
+import type { Routes } from "./calls.ts";
+import { query, segment } from "./calls.ts";
 import type { Page } from "./listing.ts";
 import type { View } from "./view.ts";
 import { asView } from "./view.ts";
@@ -21,27 +23,26 @@ export class PageApi extends Api {
    * for the URL, or true for the user's own token. edition must change with the file, because browsers cache media.
    */
   recording(room: string, credential: string | boolean, edition: number, format: RecordingFormat = "opus", language = ""): string {
-    const asked = new URLSearchParams(edition === 0 ? {} : { edition: String(edition) });
     const token = credential === true ? this.#options.token() : credential;
-    if (token) asked.set("token", token);
-    if (language) asked.set("lang", language);
-    const file = format === "mp3" ? "recording/files/replay.mp3" : `recording.${format}`;
-    const url = `${this.#options.base()}${roomPath(room)}/${file}${asked.size === 0 ? "" : `?${asked}`}`;
+    const path: Routes["GET"] =
+      format === "mp3"
+        ? `${roomPath(room)}/recording/files/${segment("replay.mp3")}${query({ edition, token, lang: language })}`
+        : `${roomPath(room)}/recording.${format}${query({ edition, token, lang: language })}`;
+    const url = this.#options.base() + path;
     return credential && credential !== true ? url : this.guarded(this.withKey(url)); // a download token needs no invitation
   }
 
   /** track returns the URL of one speaker's track of a recording, given a download token. */
   track(room: string, user: string, token: string): string {
-    return `${this.#options.base()}${roomPath(room)}/recording/tracks/${encodeURIComponent(user)}?token=${encodeURIComponent(token)}`;
+    return this.#options.base() + (`${roomPath(room)}/recording/tracks/${segment(user)}${query({ token })}` satisfies Routes["GET"]);
   }
 
   /** rooms returns one page of rooms, or null if the known page is unchanged. */
-  async rooms({ state, filter = [], tag = "", search = "", languages, limit = 50, cursor = "", known = "" }: Listing): Promise<Page | null> {
+  async rooms({ state, filter, tag = "", search = "", languages, limit = 50, cursor = "", known = "" }: Listing): Promise<Page | null> {
     const headers: Record<string, string> = known === "" ? {} : { "If-None-Match": known };
-    const query = new URLSearchParams([...(state ? [["state", state]] : []), ["limit", String(limit)], ...filter]);
-    const order = languages ? { order: "suggested", languages: languages.join(",") } : {};
-    for (const [name, value] of Object.entries({ tag, cursor, q: search, ...order })) if (value !== "") query.set(name, value);
-    const response = await this.ask(`/v1/rooms?${query}`, { headers, signal: AbortSignal.timeout(timeoutMs), cache: "no-store" });
+    const order = languages && { order: "suggested", languages: languages.join(",") };
+    const path = `/v1/rooms${query({ state, limit, ...filter, tag, cursor, q: search, ...order })}` as const;
+    const response = await this.ask("GET", path, { headers, signal: AbortSignal.timeout(timeoutMs), cache: "no-store" });
     if (response.status === 304) return null;
     const body = (await response.json()) as { rooms?: Summary[] | null; total?: number; nextCursor?: string };
     const rooms = body.rooms ?? [];
@@ -50,8 +51,7 @@ export class PageApi extends Api {
 
   /** people returns the profiles of up to a hundred users. It omits users who have none. */
   async people(users: readonly string[]): Promise<Profile[]> {
-    const query = new URLSearchParams(users.map((user) => ["user", user]));
-    return (await this.request<{ people?: Profile[] | null }>("GET", `/v1/people?${query}`)).people ?? [];
+    return (await this.request<{ people?: Profile[] | null }>("GET", `/v1/people${query({ user: users })}`)).people ?? [];
   }
 
   /** reports returns the user's reports and their answers. */
@@ -71,8 +71,8 @@ export class PageApi extends Api {
   async setAvatar(picture: Blob | null): Promise<void> {
     const path = "/v1/profile/avatar";
     const signal = AbortSignal.timeout(timeoutMs);
-    if (picture === null) await this.ask(path, { method: "DELETE", signal });
-    else await this.ask(path, { method: "PUT", body: picture, signal, headers: { "Content-Type": picture.type || "image/png" } });
+    if (picture === null) await this.ask("DELETE", path, { signal });
+    else await this.ask("PUT", path, { body: picture, signal, headers: { "Content-Type": picture.type || "image/png" } });
   }
 
   async createRoom(room: RoomDetails): Promise<View> {

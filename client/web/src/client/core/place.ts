@@ -110,11 +110,6 @@ export function linkOf(origin: string, room: string): string {
   return `${origin}/r/${encodeURIComponent(room)}`;
 }
 
-/** speakersLinkOf is the link by which people are invited to the stage. The key is in the fragment, which no node's log sees. */
-export function speakersLinkOf(origin: string, room: string, key: string): string {
-  return `${linkOf(origin, room)}#speak=${key}`;
-}
-
 /** newKey makes the key of a link for speakers of 18 random bytes. */
 export function newKey(random: Uint8Array): string {
   return btoa(String.fromCharCode(...random)).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");

@@ -30,8 +30,10 @@ export class Problem extends Error {
   readonly after: number;
   /** Why somebody is banned, in the host's words; "" where they gave none. */
   readonly reason: string;
-  /** What is wrong with a text that somebody wrote: "too-long" or "blank"; "" where something else is. */
+  /** The fault in a text that the user wrote: "too-long", "blank" or "not-a-link". It is "" for other errors. */
   readonly code: string;
+  /** The member of the request's body that is invalid, such as "title", or "". */
+  field = "";
   /** The listener's position among those who wait for a place on the node, from 1. It is 0 if they are not in line. */
   position = 0;
   /** The core nodes among bases. */
@@ -103,6 +105,7 @@ export async function readProblem(response: Response): Promise<Problem> {
     const reason = typeof body?.reason === "string" ? body.reason : "";
     const problem = new Problem(response.status, (text ?? fallback).slice(0, textMax), type.slice(type.lastIndexOf(":") + 1), basesOf(body?.edges), regionsOf(body?.regions), after, reason, codeOf(body?.errors));
     problem.position = Number(response.headers.get("Rotunda-Position")) || 0;
+    problem.field = /^body\.(\w+)/.exec(String((body?.errors as Array<{ location?: unknown }> | null | undefined)?.[0]?.location))?.[1] ?? "";
     problem.cores = basesOf(body?.edges, true);
     problem.retryAt = Date.parse(String(body?.retryAt)) || 0;
     const contact = String(body?.ban?.contact);

@@ -1,3 +1,5 @@
+import type { Call, RoomRoutes, Segment } from "./calls.ts";
+import { query, segment } from "./calls.ts";
 import type { Excerpt } from "./excerpt.ts";
 import type { AdmissionEdit, RoomDetails } from "./api.ts";
 import { Problem } from "./problem.ts";
@@ -29,6 +31,7 @@ export interface Decision {
   role?: Role;
   ban?: boolean;
   title?: string;
+  policy?: Record<string, unknown>; // after the room was created or edited
   url?: string;
   language?: string;
   reason?: string;
@@ -47,26 +50,28 @@ export interface NextOccurrence {
   pending: boolean;
 }
 
-/** Call asks the node at base, or the one that is used now. */
-type Call = (method: string, path: string, body?: unknown, base?: string, etag?: string) => Promise<Response>;
+/** Caller calls one of the room's routes at the node with the URL base, or at the current one. */
+type Caller = (...call: Call<RoomRoutes, [body?: unknown, base?: string | undefined, etag?: string]>) => Promise<Response>;
 
 /**
  * RoomApi is what people do in one room, as far as the room's record keeps it or answers from it. Each call rejects as Api's do;
  * what it changed is seen on the feed.
  */
 export class RoomApi {
-  readonly #path: string;
-  readonly #call: Call;
+  readonly #call: Caller;
 
-  constructor(path: string, call: Call) {
-    this.#path = path;
+  /** @internal */
+  constructor(call: Caller) {
     this.#call = call;
   }
 
-  /** send calls one of the room's routes and returns the response body. Parts that load on demand build their calls on it. */
-  send = <T>(method: string, path: string, body?: unknown): Promise<T> => this.#json(path, method, body);
-  /** read gets one of the room's resources. The status is 304 if etag is still its tag. */
-  read = (path: string, etag = ""): Promise<Response> => this.#call("GET", this.#path + path, undefined, undefined, etag);
+  /** send calls one of the room's routes and returns the response body. Parts that load on demand build their calls on it. @internal */
+  send = async <T>(...call: Call<RoomRoutes>): Promise<T> => {
+    const response = await this.#call(...call);
+    return (response.status === 204 ? undefined : await response.json()) as T;
+  };
+  /** read gets one of the room's resources. The status is 304 if etag is still its tag. @internal */
+  read = (path: RoomRoutes["GET"], etag = ""): Promise<Response> => this.#call("GET", path, undefined, undefined, etag);
   end = (): Promise<void> => this.#do("POST", "/end");
   /** erase deletes what is known of a room that is over, for good. */
   erase = (): Promise<void> => this.#do("DELETE", "");
@@ -76,7 +81,7 @@ export class RoomApi {
   repeat = (repeat: RoomDetails["repeat"]): Promise<void> => this.#do(repeat ? "PUT" : "DELETE", "/repeat", repeat);
   /** recordSeries sets whether later occurrences are recorded. */
   recordSeries = (record: boolean): Promise<void> => this.#do("PATCH", "/repeat", { record });
-  next = (): Promise<NextOccurrence> => this.#json("/next");
+  next = (): Promise<NextOccurrence> => this.send("GET", "/next");
   revokeCaptionUrl = (): Promise<void> => this.#do("DELETE", "/captions/url");
   muteAll = (): Promise<void> => this.#do("POST", "/mute-all");
   lock = (locked: boolean): Promise<void> => this.#do(locked ? "PUT" : "DELETE", "/lock");
@@ -85,13 +90,13 @@ export class RoomApi {
   /** agree lets one's own voice be recorded, or takes it out. */
   agree = (yes: boolean): Promise<void> => this.#do(yes ? "PUT" : "DELETE", "/recording/agreement");
   /** keyToAgreement returns a token that only withdraws the user's consent, from any browser. */
-  keyToAgreement = async (): Promise<string> => (await this.#json<{ token: string }>("/recording/agreement", "POST")).token;
+  keyToAgreement = async (): Promise<string> => (await this.send<{ token: string }>("POST", "/recording/agreement")).token;
   /** downloadToken returns a token that opens only the recording's audio files, for an hour. */
-  downloadToken = async (): Promise<string> => (await this.#json<{ token: string }>("/recording/download-token", "POST")).token;
+  downloadToken = async (): Promise<string> => (await this.send<{ token: string }>("POST", "/recording/download-token")).token;
   /** attendance returns the attendance report of an ended room as a CSV file. */
   attendance = async (): Promise<Blob> => (await this.read("/attendance.csv")).blob();
   /** recorded returns the index of the recording, or of one of its interpretation channels. */
-  recorded = (language = ""): Promise<Recorded> => this.#json<Recorded>(`/recording${language && `?lang=${encodeURIComponent(language)}`}`);
+  recorded = (language = ""): Promise<Recorded> => this.send("GET", `/recording${query({ lang: language })}`);
   /** editRecording trims it, names its chapters, or says who may hear it. */
   editRecording = (change: RecordingEdit): Promise<void> => this.#do("PATCH", "/recording", change);
   /** dropRecording deletes what was recorded, for good. */
@@ -99,11 +104,11 @@ export class RoomApi {
   refresh = (): Promise<void> => this.#do("POST", "/refresh");
 
   /** request asks to speak; note says what about, "" nothing. */
-  request = (note: string): Promise<void> => this.#do("POST", "/requests?brief=true", note === "" ? {} : { note });
+  request = (note: string): Promise<void> => this.#do("POST", `/requests${query({ brief: true })}`, note === "" ? {} : { note });
 
-  withdraw = (): Promise<void> => this.#do("DELETE", "/requests?brief=true");
-  approve = (user: string): Promise<void> => this.#do("POST", `/requests/${encodeURIComponent(user)}/approve`);
-  deny = (user: string, reason = ""): Promise<void> => this.#do("POST", `/requests/${encodeURIComponent(user)}/deny`, because(reason));
+  withdraw = (): Promise<void> => this.#do("DELETE", `/requests${query({ brief: true })}`);
+  approve = (user: string): Promise<void> => this.#do("POST", `/requests/${segment(user)}/approve`);
+  deny = (user: string, reason = ""): Promise<void> => this.#do("POST", `/requests/${segment(user)}/deny`, because(reason));
 
   denyAll = (): Promise<void> => this.#do("POST", "/deny-all");
 
@@ -112,16 +117,16 @@ export class RoomApi {
 
   /** openLink makes the link for speakers, and answers when: what tells it from the one before. */
   openLink = async (key: string): Promise<string> => {
-    const room = (await (await this.#call("PUT", `${this.#path}/speaker-link`, { key })).json()) as { speakerLink?: { at?: string } };
+    const room = await this.send<{ speakerLink?: { at?: string } }>("PUT", "/speaker-link", { key });
     return room.speakerLink?.at ?? "";
   };
   closeLink = (): Promise<void> => this.#do("DELETE", "/speaker-link");
   takeLink = (key: string): Promise<void> => this.#do("POST", "/speaker-link", { key });
 
   invite = (user: string): Promise<void> => this.#do("POST", "/invitations", { user });
-  accept = (user: string): Promise<void> => this.#do("POST", `/invitations/${encodeURIComponent(user)}/accept`);
+  accept = (user: string): Promise<void> => this.#do("POST", `/invitations/${segment(user)}/accept`);
   /** decline says no to an invitation; of another's it takes it back. */
-  decline = (user: string): Promise<void> => this.#do("POST", `/invitations/${encodeURIComponent(user)}/decline`);
+  decline = (user: string): Promise<void> => this.#do("POST", `/invitations/${segment(user)}/decline`);
 
   setRole = (user: string, role: Role): Promise<void> => this.#do("PUT", `${person(user)}/role`, { role });
   mute = (user: string, reason = ""): Promise<void> => this.#do("POST", `${person(user)}/mute`, because(reason));
@@ -133,18 +138,18 @@ export class RoomApi {
   remove = ({ user, name }: Named, how: { ban: boolean; everywhere: boolean; reason: string }): Promise<void> =>
     this.#do("DELETE", person(user), { ban: how.ban, everywhere: how.everywhere, name, ...because(how.reason) });
   /** unban lets somebody in again. */
-  unban = (user: string): Promise<void> => this.#do("DELETE", `/bans/${encodeURIComponent(user)}`);
+  unban = (user: string): Promise<void> => this.#do("DELETE", `/bans/${segment(user)}`);
 
   /** addLanguage adds an interpretation channel. language is a BCP 47 tag. */
-  addLanguage = (language: string): Promise<void> => this.#do("PUT", `/languages/${encodeURIComponent(language)}`);
-  removeLanguage = (language: string): Promise<void> => this.#do("DELETE", `/languages/${encodeURIComponent(language)}`);
+  addLanguage = (language: string): Promise<void> => this.#do("PUT", `/languages/${segment(language)}`);
+  removeLanguage = (language: string): Promise<void> => this.#do("DELETE", `/languages/${segment(language)}`);
   /** assignInterpreter invites a listener to interpret into a language, or moves a speaker to its channel. */
-  assignInterpreter = (user: string, language: string): Promise<void> => this.#do("PUT", `/interpreters/${encodeURIComponent(user)}`, { language });
-  removeInterpreter = (user: string): Promise<void> => this.#do("DELETE", `/interpreters/${encodeURIComponent(user)}`);
+  assignInterpreter = (user: string, language: string): Promise<void> => this.#do("PUT", `/interpreters/${segment(user)}`, { language });
+  removeInterpreter = (user: string): Promise<void> => this.#do("DELETE", `/interpreters/${segment(user)}`);
 
   pin = (url: string, note: string): Promise<void> => this.#do("POST", "/pins", { url, ...(note === "" ? {} : { note }) });
-  approvePin = (pin: string): Promise<void> => this.#do("POST", `/pins/${encodeURIComponent(pin)}/approve`);
-  unpin = (pin: string): Promise<void> => this.#do("DELETE", `/pins/${encodeURIComponent(pin)}`);
+  approvePin = (pin: string): Promise<void> => this.#do("POST", `/pins/${segment(pin)}/approve`);
+  unpin = (pin: string): Promise<void> => this.#do("DELETE", `/pins/${segment(pin)}`);
 
   rotate = (turn: number): Promise<void> => this.#do("POST", "/rotation", { turn });
   nextTurn = (): Promise<void> => this.#do("POST", "/rotation/next");
@@ -155,24 +160,20 @@ export class RoomApi {
 
   /** participants answers one page of who is in the room and whose name or bio holds the search. */
   async participants(search: string, cursor: string): Promise<{ people: Present[]; next: string; complete: boolean }> {
-    const query = new URLSearchParams({ limit: "50" });
-    if (search !== "") query.set("q", search);
-    if (cursor !== "") query.set("cursor", cursor);
-    const body = await this.#json<{ participants?: Present[] | null; nextCursor?: string; complete?: boolean }>(`/participants?${query}`);
+    const path = `/participants${query({ limit: 50, q: search, cursor })}` as const;
+    const body = await this.send<{ participants?: Present[] | null; nextCursor?: string; complete?: boolean }>("GET", path);
     return { people: body.participants ?? [], next: body.nextCursor ?? "", complete: body.complete !== false };
   }
 
   /** record answers a page of the moderation record, the oldest first. */
   async record(cursor: string): Promise<{ events: Decision[]; next: string }> {
-    const query = new URLSearchParams({ limit: "100" });
-    if (cursor !== "") query.set("cursor", cursor);
-    const body = await this.#json<{ events?: Decision[] | null; nextCursor?: string }>(`/log?${query}`);
+    const body = await this.send<{ events?: Decision[] | null; nextCursor?: string }>("GET", `/log${query({ limit: 100, cursor })}`);
     return { events: body.events ?? [], next: body.nextCursor ?? "" };
   }
 
   /** listeningTime returns the room's listener-minutes: the good ones, and the bad ones by cause. */
   listeningTime(): Promise<Record<"good" | "speaker" | "cascade" | "node" | "network", number> & { unknown?: number }> {
-    return this.#json("/playback/summary");
+    return this.send("GET", "/playback/summary");
   }
 
   /**
@@ -181,8 +182,7 @@ export class RoomApi {
    */
   async excerpt(base: string, since: number, language = ""): Promise<Excerpt | null> {
     try {
-      const query = new URLSearchParams({ recorded: "true", since: new Date(since).toISOString(), ...(language && { lang: language }) });
-      const response = await this.#call("GET", `${this.#path}/rewind.opus?${query}`, undefined, base);
+      const response = await this.#call("GET", `/rewind.opus${query({ recorded: true, since: new Date(since).toISOString(), lang: language })}`, undefined, base);
       const time = (header: string) => Date.parse(response.headers.get(header) ?? "");
       return { ogg: new Uint8Array(await response.arrayBuffer()), from: time("Rotunda-From"), until: time("Rotunda-Until") };
     } catch (error) {
@@ -191,13 +191,8 @@ export class RoomApi {
     }
   }
 
-  async #json<T>(path: string, method = "GET", body?: unknown): Promise<T> {
-    const response = await this.#call(method, this.#path + path, body);
-    return (response.status === 204 ? undefined : await response.json()) as T;
-  }
-
-  async #do(method: string, path: string, body?: unknown): Promise<void> {
-    await (await this.#call(method, this.#path + path, body)).body?.cancel();
+  async #do(...call: Call<RoomRoutes>): Promise<void> {
+    await (await this.#call(...call)).body?.cancel();
   }
 }
 
@@ -205,6 +200,6 @@ function because(reason: string): { reason: string } | undefined {
   return reason === "" ? undefined : { reason };
 }
 
-function person(user: string): string {
-  return `/participants/${encodeURIComponent(user)}`;
+function person(user: string): `/participants/${Segment}` {
+  return `/participants/${segment(user)}`;
 }

@@ -1,3 +1,4 @@
+import type { Routes } from "./calls.ts";
 import type { Fetch } from "./api.ts";
 import type { Schema } from "./schema.ts";
 
@@ -159,7 +160,9 @@ export class Trust {
     const init = { method: "POST", headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" } };
     const body = JSON.stringify({ room, node, scope: "media" });
     for (const core of this.#cores) {
-      const response = await this.#fetch(`${core}/v1/room-tokens`, { ...init, body, signal: AbortSignal.timeout(exchangeMs) }).catch(() => undefined);
+      const response = await this.#fetch(core + ("/v1/room-tokens" satisfies Routes["POST"]), { ...init, body, signal: AbortSignal.timeout(exchangeMs) }).catch(
+        () => undefined,
+      );
       if (response?.status === 401 || response?.status === 403) return response;
       if (!response?.ok) continue;
       const { cores, token: issued = "", expiresIn = 60, renewed } = (await response.json()) as Schema<"RoomTokenBody">;

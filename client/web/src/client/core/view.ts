@@ -140,6 +140,9 @@ export interface View {
   } & AudiencePolicy;
   askers?: string[];
   startsAt?: string | null;
+  origin?: string; // the node whose URL the room's links have, if the mesh has no public name
+  operatorEnd?: { reason?: string }; // set for the host and co-hosts if an operator has ended the room
+  history?: Array<{ seq: number; changed: string[] }>; // the latest edits
   cancelled?: boolean; // the room ended without having started
   repeat?: Repeat;
   series?: string; // shared by all occurrences of a recurring room
@@ -282,24 +285,13 @@ export function beginsTurn(before: View, after: View, user: string | undefined):
   return user !== undefined && is?.user === user && (was?.user !== user || was.began !== is.began);
 }
 
-/** Longest time that counts of somebody who waits already, in seconds: the host is elsewhere. */
-const waitedMax = 4 * 3600;
-/** eachSeconds is the mean of this many answers. */
-const answersAveraged = 8;
-
-/**
- * expectedWait is how many seconds the one at a place of the queue, from 1, may still wait; undefined where nothing is known.
- * An overdue answer counts as one sample of the node's mean, so that the estimate neither soars before that answer nor collapses after it.
- */
+/** expectedWait returns how many seconds the user at a position in the queue, from 1, still waits. It is known only while turns are timed. */
 export function expectedWait({ queue, rotation }: Pick<View, "queue" | "rotation">, place: number, now: number): number | undefined {
   // The queue's summary arrives later than the start of a turn.
   const nextAt = rotation?.until ?? queue?.nextAt;
   const eachSeconds = rotation?.until && !queue?.nextAt ? rotation.turnSeconds : queue?.eachSeconds;
-  const since = queue?.since;
-  if (eachSeconds === undefined || eachSeconds === null || place < 1) return undefined;
-  if (nextAt) return Math.max(0, Date.parse(nextAt) - now) / 1000 + (place - 1) * eachSeconds;
-  const waited = since ? Math.min((now - Date.parse(since)) / 1000, waitedMax) : 0;
-  return Math.max(waited, place * (eachSeconds + Math.max(0, waited - eachSeconds) / answersAveraged));
+  if (!nextAt || !eachSeconds || place < 1) return undefined;
+  return Math.max(0, Date.parse(nextAt) - now) / 1000 + (place - 1) * eachSeconds;
 }
 
 /** pins lists the links in the order in which everybody sees them, those that wait for a host last. */

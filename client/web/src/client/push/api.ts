@@ -1,4 +1,6 @@
 import type { Api } from "../core/api.ts";
+import type { Call, Routes } from "../core/calls.ts";
+import { segment } from "../core/calls.ts";
 import { Problem } from "../core/problem.ts";
 import type { Interests } from "./storage.ts";
 
@@ -36,11 +38,11 @@ export class PushApi {
   }
 
   setFollowed(host: string, followed: boolean): Promise<Following> {
-    return this.#following(followed ? "PUT" : "DELETE", `/v1/following/hosts/${encodeURIComponent(host)}`);
+    return this.#following(followed ? "PUT" : "DELETE", `/v1/following/hosts/${segment(host)}`);
   }
 
   setReminder(room: string, wanted: boolean): Promise<Following> {
-    const id = encodeURIComponent(room);
+    const id = segment(room);
     return wanted ? this.#following("PUT", `/v1/rooms/${id}/reminder`) : this.#following("DELETE", `/v1/following/reminders/${id}`);
   }
 
@@ -48,8 +50,8 @@ export class PushApi {
     return this.#following("PUT", "/v1/push/subscription", { subscription });
   }
 
-  async #following(method: string, path: string, body?: unknown): Promise<Following> {
-    const response = await this.#api.request<{ hosts?: string[] | null; reminders?: string[] | null; subscriptions?: number }>(method, path, body);
+  async #following(...call: Call<Routes>): Promise<Following> {
+    const response = await this.#api.request<{ hosts?: string[] | null; reminders?: string[] | null; subscriptions?: number }>(...call);
     return { hosts: response.hosts ?? [], rooms: response.reminders ?? [], subscriptions: response.subscriptions ?? 0 };
   }
 }

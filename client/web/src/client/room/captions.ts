@@ -99,8 +99,7 @@ export class CaptionReader {
     signal.addEventListener("abort", abort);
     let watchdog = setTimeout(abort, silenceMs);
     try {
-      const pass = this.#options.pass();
-      const query = new URLSearchParams({ lang: this.#state.language, ...(this.#after && { after: this.#after }), ...(pass && { pass }) });
+      const query = { lang: this.#state.language, after: this.#after, pass: this.#options.pass() };
       const response = await this.#options.api.captions(this.#options.room, query, request.signal);
       void budgetStream(response, "", streamsMax, request.signal, () => request.abort(overBudget));
       const bytes = response.body!.getReader();

@@ -1,4 +1,5 @@
-import { readStored, store } from "./storage.ts";
+import { isPrivate } from "../core/place.ts";
+import { readStored, store, storedKeys } from "./storage.ts";
 
 const nameOf = (room: string): string => `rotunda.invitation.${room}`;
 
@@ -10,4 +11,11 @@ export function keepInvitation(room: string, key: string): void {
 /** loadInvitation returns the key for a room, or "" if there is none. */
 export function loadInvitation(room: string): string {
   return readStored(nameOf(room)) ?? "";
+}
+
+/** privateRooms returns the private rooms that this browser has opened or created. */
+export function privateRooms(): string[] {
+  return storedKeys()
+    .flatMap((key) => (key.startsWith(nameOf("")) ? [key.slice(nameOf("").length)] : []))
+    .filter(isPrivate);
 }

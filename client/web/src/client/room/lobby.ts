@@ -90,7 +90,7 @@ export class Lobby {
 
   /** ended returns the latest ended rooms that have a public replay, or those that have none. */
   ended(replay: boolean, limit = previewSize): RoomList {
-    return this.#cached({ state: "ended", filter: [["replay", String(replay)]], limit });
+    return this.#cached({ state: "ended", filter: { replay: String(replay) }, limit });
   }
 
   /** replays returns all public replays. */
@@ -100,20 +100,12 @@ export class Lobby {
 
   /** following returns the rooms and replays of the last hostsMax of the users, and the live rooms where they speak. There must be at least one. */
   following(hosts: readonly string[]): RoomList {
-    return this.#cached({ filter: [["order", "agenda"], ["onStage", "true"], ...hosts.slice(-hostsMax).map((host): [string, string] => ["host", host])] });
+    return this.#cached({ filter: { order: "agenda", onStage: true, host: hosts.slice(-hostsMax) } });
   }
 
   /** mine returns the rooms of the current user. Each user has a separate cached list. */
   mine(user: string): RoomList {
-    return this.#cached(
-      {
-        filter: [
-          ["order", "agenda"],
-          ["mine", "true"],
-        ],
-      },
-      user,
-    );
+    return this.#cached({ filter: { order: "agenda", mine: true } }, user);
   }
 
   #cached(selection: Listing, user = ""): RoomList {

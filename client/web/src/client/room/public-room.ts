@@ -1,3 +1,4 @@
+import { segment } from "../core/calls.ts";
 import type { Device, Options, Room, RoomState } from "../client.ts";
 import { claimsOf, grantOf } from "../core/api.ts";
 import { Downlink } from "../core/downlink.ts";
@@ -219,7 +220,7 @@ export class PublicRoom extends OpenRoom implements Room {
     const { view, gone } = this.shown.value;
     if (!view || gone || view.state === "ended" || !outranks(granted, this.role) || this.#lifetime.signal.aborted) return;
     try {
-      const { seq } = await this.api.send<View>("POST", onStage(this.role) ? "/requests" : `/participants/${encodeURIComponent(user)}/mute`, {});
+      const { seq } = await this.api.send<View>("POST", onStage(this.role) ? "/requests" : `/participants/${segment(user)}/mute`, {});
       await this.#loaded(seq);
     } catch (error) {
       if (!(error instanceof Problem && error.final) && !this.#lifetime.signal.aborted) this.fail(error);

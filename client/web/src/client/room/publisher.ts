@@ -391,7 +391,7 @@ export class Publisher {
 
   #connectionChanged(line: Line, error: unknown): void {
     if (this.#muteDue < Infinity) this.#muteDue = this.#unmuteWhenConnected ? Infinity : 0;
-    this.#session.shown.set({ voice: line });
+    this.#session.shown.set({ voice: line, ...(line.at === "waiting" && { voiceRefused: error instanceof Problem }) });
     if (line.at === "up" && this.#unmuteWhenConnected) this.setMuted(false).catch((failure: unknown) => this.#options.failed(failure));
     if (line.at !== "refused") return;
     this.close();

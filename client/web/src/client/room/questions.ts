@@ -1,4 +1,6 @@
 import { backoff } from "../core/backoff.ts";
+import type { Call, RoomRoutes } from "../core/calls.ts";
+import { query, segment } from "../core/calls.ts";
 import { Problem } from "../core/problem.ts";
 import type { Poll, Question, QuestionOptions, Questions, QuestionState } from "../core/questions.ts";
 import type { RoomApi } from "../core/room-api.ts";
@@ -35,21 +37,22 @@ export class QuestionClient implements Questions {
     return () => watching.abort();
   };
 
-  ask = (text: string, { anonymous = false } = {}): Promise<Question> => this.#retry("POST", "/questions", { text, anonymous });
-  vote = (id: string, up = true): Promise<Question> => this.#retry(up ? "PUT" : "DELETE", `${question(id)}/vote`);
-  remove = (id: string): Promise<void> => this.#retry("DELETE", question(id));
-  report = (id: string, reason: string, note = ""): Promise<{ id: string; room: string }> => this.#write("POST", `${question(id)}/reports`, { reason, note });
-  voteInPoll = (id: number, option: number): Promise<Poll> => this.#retry("PUT", `/polls/${id}/vote`, { option });
-  poll = (id: number): Promise<Poll> => this.#visit.api.send("GET", this.#path(`/polls/${id}`));
-  polls = async (): Promise<Poll[]> => (await this.#visit.api.send<{ polls: Poll[] }>("GET", this.#path("/polls"))).polls;
+  ask = (text: string, { anonymous = false } = {}): Promise<Question> => this.#retry("POST", `/questions${this.#pass()}`, { text, anonymous });
+  vote = (id: string, up = true): Promise<Question> => this.#retry(up ? "PUT" : "DELETE", `${question(id)}/vote${this.#pass()}`);
+  remove = (id: string): Promise<void> => this.#retry("DELETE", `${question(id)}${this.#pass()}`);
+  report = (id: string, reason: string, note = ""): Promise<{ id: string; room: string }> =>
+    this.#write("POST", `${question(id)}/reports${this.#pass()}`, { reason, note });
+  voteInPoll = (id: number, option: number): Promise<Poll> => this.#retry("PUT", `/polls/${segment(id)}/vote${this.#pass()}`, { option });
+  poll = (id: number): Promise<Poll> => this.#visit.api.send("GET", `/polls/${segment(id)}${this.#pass()}`);
+  polls = async (): Promise<Poll[]> => (await this.#visit.api.send<{ polls: Poll[] }>("GET", `/polls${this.#pass()}`)).polls;
   approve = (id: string): Promise<void> => this.#command("POST", `${question(id)}/approve`);
   show = (id: string | null): Promise<void> => (id === null ? this.#command("DELETE", "/current-question") : this.#command("POST", `${question(id)}/show`));
   invite = (id: string): Promise<void> => this.#command("POST", `${question(id)}/invite`);
   answer = (id: string): Promise<void> => this.#command("POST", `${question(id)}/answer`);
   openPoll: Questions["openPoll"] = (poll) => this.#command("POST", "/polls", poll);
-  closePoll = (id: number): Promise<void> => this.#command("POST", `/polls/${id}/close`);
+  closePoll = (id: number): Promise<void> => this.#command("POST", `/polls/${segment(id)}/close`);
   hidePoll = (): Promise<void> => this.#command("DELETE", "/current-poll");
-  removePoll = (id: number): Promise<void> => this.#command("DELETE", `/polls/${id}`);
+  removePoll = (id: number): Promise<void> => this.#command("DELETE", `/polls/${segment(id)}`);
   csv: Questions["csv"] = async (what) => (await this.#visit.api.read(`/${what}.csv`)).blob();
 
   async #watch(listener: (state: QuestionState) => void, options: QuestionOptions, signal: AbortSignal): Promise<void> {
@@ -59,7 +62,8 @@ export class QuestionClient implements Questions {
       const written = this.#written.signal;
       const before = state;
       try {
-        const response = globalThis.document?.hidden && etag ? null : await this.#visit.api.read(this.#path("/questions", options), etag);
+        const path = `/questions${query({ ...options, pass: this.#visit.pass })}` as const;
+        const response = globalThis.document?.hidden && etag ? null : await this.#visit.api.read(path, etag);
         if (response?.ok) {
           const list = (await response.json()) as QuestionState;
           state = { ...noQuestions, ...list, counts: { ...noQuestions.counts, ...list.counts }, status: "live" };
@@ -76,32 +80,29 @@ export class QuestionClient implements Questions {
     }
   }
 
-  /** path adds the options that have a value, and the pass for a locked room. */
-  #path(path: string, options: QuestionOptions = {}): string {
-    const query = new URLSearchParams(
-      Object.entries({ ...options, pass: this.#visit.pass }).flatMap(([name, value]) => (value ? [[name, String(value)]] : [])),
-    );
-    return `${path}?${query}`.replace(/\?$/, "");
+  /** pass returns the query for a locked room. */
+  #pass() {
+    return query({ pass: this.#visit.pass });
   }
 
-  async #write<T>(method: string, path: string, body?: unknown, locked = true): Promise<T> {
+  async #write<T>(...call: Call<RoomRoutes>): Promise<T> {
     await this.#identify?.();
-    const result = await this.#visit.api.send<T>(method, locked ? this.#path(path) : path, body);
+    const result = await this.#visit.api.send<T>(...call);
     this.#written.abort();
     this.#written = new AbortController();
     return result;
   }
 
   /** command sends a host's command. A lock does not apply to hosts. */
-  async #command(method: string, path: string, body?: unknown): Promise<void> {
-    await this.#write(method, path, body, false);
+  async #command(...call: Call<RoomRoutes>): Promise<void> {
+    await this.#write(...call);
   }
 
   /** retry sends a request that is safe to repeat, until a node accepts or refuses it. */
-  async #retry<T>(method: string, path: string, body?: unknown): Promise<T> {
+  async #retry<T>(...call: Call<RoomRoutes>): Promise<T> {
     for (let failures = 1; ; failures++) {
       try {
-        return await this.#write(method, path, body);
+        return await this.#write(...call);
       } catch (error) {
         const lost = error instanceof Problem ? error.status >= 500 : error instanceof TypeError || (error as Error).name === "TimeoutError";
         if (!lost || failures === attempts) throw error;
@@ -111,4 +112,4 @@ export class QuestionClient implements Questions {
   }
 }
 
-const question = (id: string): string => `/questions/${encodeURIComponent(id)}`;
+const question = (id: string) => `/questions/${segment(id)}` as const;

@@ -1,5 +1,6 @@
 import type { Fetch, Identity } from "../core/api.ts";
 import { claimsOf, isGuest } from "../core/api.ts";
+import type { Routes } from "../core/calls.ts";
 import { expired } from "./identity.ts";
 
 /**
@@ -8,7 +9,7 @@ import { expired } from "./identity.ts";
  * if that node cannot tell.
  */
 export async function renewGuest(name?: string): Promise<Identity | null | undefined> {
-  const response = await fetch("/v1/guests/token", {
+  const response = await fetch("/v1/guests/token" satisfies Routes["POST"], {
     method: "POST",
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify({ name }),

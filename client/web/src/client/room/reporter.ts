@@ -212,7 +212,6 @@ export class Reporter {
     const from = Math.max(this.#from, now - periodMaxMs);
     const { behindMs, skippedMs, reconnects, left } = this.#counts;
     const session = player.session.slice(player.session.lastIndexOf("/") + 1);
-    const resource = this.#session.me === undefined ? `/whep/${session}` : "";
     const report: Schema<"PlaybackReport"> = {
       code: this.#code,
       session,
@@ -229,7 +228,12 @@ export class Reporter {
       spans: this.#meter.spans(from, now),
     };
     try {
-      const { cause, share, nextMs } = await api.playback<Schema<"PlaybackVerdict">>(player.base, room, report, resource);
+      const { cause, share, nextMs } = await api.playback<Schema<"PlaybackVerdict">>(
+        player.base,
+        room,
+        report,
+        this.#session.me === undefined ? session : undefined,
+      );
       const counts = this.#counts;
       this.#counts = {
         behindMs: counts.behindMs - behindMs,

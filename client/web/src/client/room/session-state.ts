@@ -49,6 +49,7 @@ export interface SessionState {
   microphone: "off" | "asking" | "ready" | "on"; // ready: acquired but not yet connected
   track: MediaStreamTrack | null; // the captured microphone track
   playing: boolean; // a file or a tab is sent with the microphone, so the user's own mute applies only on this device
+  voiceRefused: boolean; // the last attempt to connect the microphone reached a node, which answered with an error
   stalled: boolean; // the microphone is unmuted, but no node forwards its audio
   keeping: boolean; // this device keeps what the microphone sends, to fill gaps in the recording
   unsent: number; // the seconds of speech from an outage that wait for the user's decision
@@ -151,6 +152,7 @@ export function initialState(settings: Settings): SessionState {
     microphone: "off",
     track: null,
     playing: false,
+    voiceRefused: false,
     stalled: false,
     keeping: false,
     unsent: 0,

@@ -434,9 +434,10 @@ export class Session implements SessionContext {
     if (line.at === "waiting") this.#router.follow();
     if (line.at !== "refused") return;
     if (error instanceof Problem && error.status === 404) this.shown.set({ gone: error.slug === "erased" ? "erased" : "unknown" });
-    else if (error instanceof Problem && ["banned", "banned-everywhere"].includes(error.slug))
+    else if (error instanceof Problem && ["banned", "banned-everywhere"].includes(error.slug)) {
+      this.leave(); // or the player would keep asking other nodes
       this.shown.set({ gone: "banned", goneReason: error.reason, meshBan: error.ban });
-    else this.#options.failed(error);
+    } else this.#options.failed(error);
   }
 
   async #playerChanged(line: Line, error: unknown): Promise<void> {

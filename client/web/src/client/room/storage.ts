@@ -35,6 +35,15 @@ export function deleteStored(keys: RegExp): void {
   }
 }
 
+/** storedKeys returns the keys of all values that outlast the page. */
+export function storedKeys(): string[] {
+  try {
+    return Object.keys(localStorage);
+  } catch {
+    return [];
+  }
+}
+
 /** readJSON returns a stored JSON value, or undefined if there is none or it is damaged. */
 export function readJSON<T>(key: string): T | undefined {
   try {

@@ -114,6 +114,11 @@ export default {
     heic: "This browser cannot read this HEIC photo. Save it as a JPEG first (iPhone: Settings › Camera › Formats › Most Compatible), or take a screenshot.",
     notAPicture: "This file is not a supported image.",
     fixed: "On stage and in the queue, others see the name and photo that you arrived with.",
+    delete: "Delete profile…",
+    deleteTitle: "Delete your profile permanently?",
+    deleteLead: "Your name, photo, bio, recovery link and written questions are deleted, and your voice is removed from all recordings. Your scheduled rooms are cancelled, and all your devices are signed out. This cannot be undone.",
+    deleteStays: "Past rooms keep their title and the name that you used there. You can delete your own first, under Your rooms.",
+    deleted: "Your profile was deleted.",
   },
 
   room: {
@@ -198,6 +203,7 @@ export default {
     mutedShare: "Muted: {share}",
     dismiss: "Got it",
     you: "You",
+    micSilenced: "Silenced by a host",
   },
 
   admission: {
@@ -271,6 +277,7 @@ export default {
     bannedNetwork: "Same network as a banned user",
     hintLead: "This is only a hint. Many people can share a name or a network.",
     raidChip: "Raid protection",
+    cohostLead: "A co-host can approve, mute, remove and ban people, and edit the room.",
   },
   queue: {
     title: "Requests to speak",
@@ -316,11 +323,12 @@ export default {
     remove: "Remove from room",
     removeSure: "Yes, remove {name}",
     ban: "Ban from this room",
-    banGuests: "Guests can rejoin under another name. Lock the room if that happens.",
+    banGuests: "A guest can return from another browser, or after clearing its data. Lock the room if that happens.",
     everywhere: "Ban from all my rooms",
     reason: "Reason (optional)",
     muteWhy: "Mute with reason",
     denyWhy: "Decline with reason",
+    handOverLead: "You become a co-host. Only the new host can end the room or give it back.",
   },
 
   report: {
@@ -541,6 +549,13 @@ export default {
     limited: "limited the volume of {name}",
     raid: "turned on raid protection",
     raidEnd: "turned off raid protection",
+    someone: "a listener",
+    retitled: "changed the title to “{title}”",
+    questionsOn: "turned on questions",
+    questionsOff: "turned off questions",
+    changed: "changed: {what}",
+    description: "Description",
+    tags: "Topics",
   },
 
   mic: {
@@ -574,6 +589,8 @@ export default {
     unsupported: "Microphone access requires a secure connection (HTTPS).",
     noiseBrowserLead: "Reduces steady noise, such as a fan, but not typing.",
     noiseBuiltIn: "This browser’s echo cancellation may still reduce some noise.",
+    refused: "The server is not accepting your microphone right now. Still trying…",
+    unreachable: "Your microphone cannot reach the server. Check your connection. Still trying…",
   },
 
   gone: {
@@ -602,6 +619,8 @@ export default {
     bannedService: "You are banned from this service",
     bannedServiceLead: "The administrators made this decision.",
     appeal: "To appeal, contact",
+    unbanned: "Your ban has been lifted.",
+    operator: "The administrators ended this room",
   },
 
   roles: { host: "Host", cohost: "Co-host", speaker: "Speaker", listener: "Listener" },
@@ -646,6 +665,7 @@ export default {
     linkCreator: "its creator",
     retitled: "The room was renamed to “{title}”.",
     ended: "The room has ended.",
+    pinDeclined: "A host declined your link.",
   },
 
   refused: {
@@ -660,6 +680,8 @@ export default {
     newGuest: "New guests must wait a while before they can take part in this room.",
     raid: "Raid protection has paused entry for new guests.",
     account: "Sign in to take part in this room.",
+    notALink: "Enter a web address, such as example.org/page.",
+    invalid: "This value is not accepted. Check it and try again.",
   },
 
   trouble: {
@@ -737,6 +759,8 @@ export default {
     alone: "No one else is on stage. If you do not return soon, the room ends.",
     confirm: "Leave room",
     stay: "Stay",
+    lobbyTitle: "Turn off your microphone?",
+    lobbyLead: "Your microphone turns off when you leave this screen. You keep hearing the room.",
   },
 
   keeping: {

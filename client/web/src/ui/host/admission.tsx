@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { linkOf, newKey } from "../../client/core/place.ts";
+import { newKey } from "../../client/core/place.ts";
 import type { View, Visibility } from "../../client/core/view.ts";
 import { keepInvitation, loadInvitation } from "../../client/room/invitations.ts";
 import type { Session } from "../../client/room/session.ts";
@@ -8,7 +8,6 @@ import "../../style/share.css";
 import { text } from "../../text/text.ts";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { RevokedNote } from "./revoked-note.tsx";
-import { useShareOrigin } from "../shared/share-origin.ts";
 
 /** freshKey returns a new key for an invitation link. */
 export function freshKey(): string {
@@ -33,9 +32,8 @@ export function VisibilityField({ value, change }: { value: Visibility; change: 
   );
 }
 
-/** useInvitation returns a private room's invitation link, or "" if this browser does not have its current key. Only hosts can tell. */
+/** useInvitation returns the key of a private room's invitation link, or "" if this browser does not have the current one. Only hosts can tell. */
 export function useInvitation(view: View): string {
-  const origin = useShareOrigin();
   const hash = view.admission?.link ?? "";
   const keys = [view.id, view.series ?? ""].map(loadInvitation).filter((key) => key !== ""); // the rooms of a series share one link
   const [verified, setVerified] = useState({ key: "", hash: "" });
@@ -44,8 +42,7 @@ export function useInvitation(view: View): string {
       void crypto.subtle.digest("SHA-256", new TextEncoder().encode(key)).then((sum) => newKey(new Uint8Array(sum)) === hash && setVerified({ key, hash }));
     }
   }, [keys.join(), hash]);
-  const key = hash === "" ? "" : !crypto.subtle ? (keys[0] ?? "") : verified.hash === hash ? verified.key : ""; // plain HTTP pages cannot hash
-  return key && `${linkOf(origin, view.id)}#key=${key}`;
+  return hash === "" ? "" : !crypto.subtle ? (keys[0] ?? "") : verified.hash === hash ? verified.key : ""; // plain HTTP pages cannot hash
 }
 
 /** Admission holds the host's controls over who can find and enter the room. */

@@ -41,7 +41,7 @@ export function draftOf(view: View): Draft {
 
 /** detailsOf is what a form says, without what was left empty. */
 export function detailsOf(draft: Draft): RoomDetails {
-  const [title, description, rules] = [draft.title.trim(), draft.description.trim(), draft.rules.trim()];
+  const [title, description, rules] = [draft.title.trim() || draft.title, draft.description.trim(), draft.rules.trim()];
   const tags = tagsOf(draft.tags);
   return {
     title,
@@ -58,7 +58,7 @@ export function detailsOf(draft: Draft): RoomDetails {
 export function changesOf(draft: Draft, view: View): RoomDetails {
   const before = draftOf(view);
   const change: RoomDetails = {};
-  if (draft.title !== before.title) change.title = draft.title.trim();
+  if (draft.title !== before.title) change.title = draft.title.trim() || draft.title; // the node names what is wrong with a blank one
   if (draft.description !== before.description) change.description = draft.description.trim();
   if (draft.rules !== before.rules) change.rules = draft.rules.trim();
   if (draft.mode !== before.mode) change.mode = draft.mode;
@@ -119,6 +119,7 @@ export function DetailsFields({ draft, change, open, belowTitle, children }: Fie
             <span>{text.create.rules}</span>
             <textarea
               dir="auto"
+              name="rules"
               rows={3}
               maxLength={rulesMax}
               value={draft.rules}
@@ -154,6 +155,7 @@ export function DetailsFields({ draft, change, open, belowTitle, children }: Fie
             <span>{text.create.tags}</span>
             <input
               dir="auto"
+              name="tags"
               value={draft.tags}
               maxLength={(tagMax + 2) * tagsMax}
               onInput={(event) => change({ ...draft, tags: event.currentTarget.value })}

@@ -10,8 +10,8 @@ import { useApp, useBusy } from "../shared/hooks.ts";
 import { changesOf, DetailsFields, draftOf } from "./details.tsx";
 import { localTime, SkipField, skippedBy, StartField } from "./schedule.tsx";
 
-/** EditSheet changes the room's details, and the start time of a scheduled room. */
-export function EditSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
+/** EditSheet changes the room's details, and the start time of a scheduled room. Unless it is expanded, it shows only the title at first. */
+export function EditSheet({ session, view, expanded, close }: { session: Session; view: View; expanded: boolean; close: () => void }): JSX.Element {
   const [opened] = useState(view); // saving must not undo what another host has changed meanwhile
   const [draft, setDraft] = useState(draftOf(view));
   const planned = opened.startsAt ? localTime(Date.parse(opened.startsAt)) : "";
@@ -47,7 +47,7 @@ export function EditSheet({ session, view, close }: { session: Session; view: Vi
       <form id="edit-form" class="form" onSubmit={submit}>
         {scheduled && <StartField value={at} change={setAt} />}
         <SkipField starts={skipped} />
-        <DetailsFields draft={draft} change={setDraft} belowTitle={scopeField} open />
+        <DetailsFields draft={draft} change={setDraft} belowTitle={scopeField} open={expanded} />
         <Footer>
           <button type="button" class="plain" onClick={close}>
             {text.create.cancel}

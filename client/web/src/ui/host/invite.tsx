@@ -1,5 +1,4 @@
 import type { JSX } from "preact";
-import { linkOf } from "../../client/core/place.ts";
 import type { View } from "../../client/core/view.ts";
 import { asking } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
@@ -7,17 +6,17 @@ import { text } from "../../text/text.ts";
 import { useSend } from "../room/share.tsx";
 import { useCopy, useStore } from "../shared/hooks.ts";
 import { Copy, Share } from "../shared/icons.tsx";
-import { useShareOrigin } from "../shared/share-origin.ts";
+import { useRoomLink } from "../shared/links.ts";
 import { useInvitation } from "./admission.tsx";
 
 /** Invite shows the room's link to a host who is alone in a live room. Pressing the link sends it, or copies it if the browser cannot share. */
 export function Invite({ session, view }: { session: Session; view: View }): JSX.Element | null {
-  const origin = useShareOrigin();
+  const linkTo = useRoomLink(view);
   const invitation = useInvitation(view);
   const audience = useStore(session.presence, (presence) => presence.listeners + presence.inLine);
   const copy = useCopy();
   const send = useSend();
-  const url = view.visibility === "private" ? invitation : linkOf(origin, view.id);
+  const url = view.visibility === "private" && invitation === "" ? "" : linkTo({ key: invitation });
   const alone = audience === 0 && Object.keys(view.participants).length <= 1 && asking(view) === 0;
   if (view.state !== "live" || view.locked || !alone || url === "") return null;
   const sends = "share" in navigator;

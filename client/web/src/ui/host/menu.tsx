@@ -14,7 +14,7 @@ import { Planning } from "./schedule.tsx";
 import { lastingRole } from "../shared/ownership.ts";
 
 /**
- * HostMenu is the menu of a host or co-host who has joined. It has at most six actions for the live moment, and then three groups.
+ * HostMenu is the menu of a host or co-host in a live room or backstage. It has at most six actions for the live moment, and then three groups.
  * A new setting or log belongs in one of the groups.
  */
 export function HostMenu(props: StatusProps): JSX.Element {
@@ -36,7 +36,7 @@ export function HostMenu(props: StatusProps): JSX.Element {
             <Action {...props} icon={<Record />} label={text.recording.start} work={() => session.api.setRecorded(true)} done={view.locked ? warning : ""} />
           )
         )}
-        {!session.waits && <MenuItem icon={<Music />} label={text.play.title} onClick={() => open({ is: "play" })} />}
+        {session.shown.value.joined && !session.waits && <MenuItem icon={<Music />} label={text.play.title} onClick={() => open({ is: "play" })} />}
         {!view.standIn && pin}
         {view.state === "live" && !raided && <Raid {...props} on={false} />}
       </section>

@@ -5,9 +5,9 @@ import type { View } from "../../client/core/view.ts";
 import { talkShares } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { localName } from "../../text/language-name.ts";
-import { clock, percent, span, text } from "../../text/text.ts";
+import { clock, list, percent, span, text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
-import { useApp } from "../shared/hooks.ts";
+import { useApp, useStore } from "../shared/hooks.ts";
 
 /** Longest record that is read at once. */
 const eventsMax = 1_000;
@@ -24,11 +24,14 @@ export function RecordSheet({ session, view, close }: { session: Session; view: 
         all.push(...page.events);
         next = page.next;
       }
+      app.profiles.want(all.flatMap(({ user, name }) => (user && !name ? [user] : [])));
       setEvents(all);
     });
   }, []);
   const listener = (user: string) => session.presence.value.roster.find((one) => one.user === user)?.name;
-  const told = events && describe(events, (user) => view.participants[user]?.name ?? listener(user) ?? app.names.get(user) ?? user);
+  const { known } = useStore(app.profiles.store);
+  const currentName = (user: string) => view.participants[user]?.name ?? listener(user) ?? app.names.get(user) ?? known.get(user)?.name;
+  const told = events && describe(events, view, currentName);
   return (
     <Dialog title={text.record.title} close={close}>
       {told?.length === 0 && <p class="soft">{text.record.none}</p>}
@@ -52,19 +55,36 @@ export function RecordSheet({ session, view, close }: { session: Session; view: 
 }
 
 /**
- * describe returns the entries of the log, newest first, with the names that users had at the time. An event without names, as older
- * nodes write them, gets the last ones that the log has recorded. currentName is the last resort.
+ * describe returns the entries of the log, newest first, with the names that users had at the time. An event without names gets the
+ * last ones that the log has recorded, or else the user's current name, or else one from a later event.
  */
-function describe(events: readonly Decision[], currentName: (user: string) => string): Array<{ event: Decision; who: string; what: string }> {
+function describe(events: readonly Decision[], view: View, currentName: (user: string) => string | undefined): Array<{ event: Decision; who: string; what: string }> {
   const names = new Map<string, string>();
-  const nameOf = (user: string) => names.get(user) ?? currentName(user);
+  const nameOf = (user: string) => names.get(user) || currentName(user) || events.find((event) => event.user === user && event.name)?.name || text.record.someone;
+  let policy: Decision["policy"];
   const entries = events.flatMap((event) => {
     if (event.by && event.byName) names.set(event.by, event.byName);
     if (event.user && event.name) names.set(event.user, event.name);
-    const what = words(event, nameOf);
+    const changed = view.history?.find(({ seq }) => seq === event.seq)?.changed ?? [];
+    const what = (event.type === "edited" && editWords(event, changed, policy)) || words(event, nameOf);
+    policy = event.policy ?? policy;
     return what === null ? [] : [{ event, who: actor(event, nameOf), what }];
   });
   return entries.reverse();
+}
+
+/** editWords says what an edit has changed, or returns "" if that is unknown. before is the previous policy. */
+function editWords({ title = "", policy }: Decision, changed: readonly string[], before: Decision["policy"]): string {
+  const { create, record } = text;
+  const settings = policy && before ? Object.keys({ ...before, ...policy }).filter((name) => policy[name] !== before[name]) : [];
+  const fields = [...changed.filter((name) => name !== "policy"), ...(changed.includes("mode") ? [] : settings)]; // a mode brings its own policy
+  if (fields.join() === "title") return record.retitled({ title });
+  if (fields.join() === "questions") return (policy?.["questions"] ?? "off") === "off" ? record.questionsOff : record.questionsOn;
+  const labels: Record<string, string> = {
+    title: create.name, description: record.description, rules: text.room.rules, mode: create.mode, tags: record.tags, language: create.spoken,
+    startsAt: create.begins, requests: create.requests, questions: text.questions.title, quality: text.host.quality, loudnessCeiling: text.moderation.ceiling,
+  };
+  return fields.length === 0 ? "" : record.changed({ what: list([...new Set(fields.map((name) => labels[name] ?? text.host.settings))]) });
 }
 
 /** actor is the name of whoever decided. By the link for speakers somebody comes of their own accord, though its maker invites them. */

@@ -20,6 +20,7 @@ export function PinForm({ session, close }: { session: Session; close: () => voi
         <label class="field">
           <span>{text.pins.url}</span>
           <input
+            name="url"
             inputMode="url"
             required
             maxLength={2048}
@@ -32,7 +33,7 @@ export function PinForm({ session, close }: { session: Session; close: () => voi
         </label>
         <label class="field">
           <span>{text.pins.note}</span>
-          <input dir="auto" maxLength={280} value={note} onInput={(event) => change({ note: event.currentTarget.value })} />
+          <input name="note" dir="auto" maxLength={280} value={note} onInput={(event) => change({ note: event.currentTarget.value })} />
         </label>
         <Footer>
           <button type="submit" form="pin-form" class="primary" disabled={busy}>

@@ -1,7 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { isGuest } from "../../client/core/api.ts";
-import { linkOf } from "../../client/core/place.ts";
 import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { hasStorage } from "../../client/room/storage.ts";
@@ -9,12 +8,12 @@ import "../../style/share.css";
 import { text } from "../../text/text.ts";
 import { useApp, useCopy } from "../shared/hooks.ts";
 import { Copy } from "../shared/icons.tsx";
-import { useShareOrigin } from "../shared/share-origin.ts";
+import { useRoomLink } from "../shared/links.ts";
 
 /** ReturnLink gives a guest whose browser stores nothing a link that makes them the host of their scheduled room again. */
 export function ReturnLink({ session, view }: { session: Session; view: View }): JSX.Element | null {
   const app = useApp();
-  const origin = useShareOrigin();
+  const linkTo = useRoomLink(view);
   const copy = useCopy();
   const [token, setToken] = useState("");
   const needed = !hasStorage() && isGuest(session.me ?? "");
@@ -22,7 +21,7 @@ export function ReturnLink({ session, view }: { session: Session; view: View }):
     if (needed) void app.attempt(async () => setToken((await session.api.send<{ token: string }>("POST", "/host-token")).token));
   }, [needed, view.startsAt]);
   if (token === "") return null;
-  const link = `${linkOf(origin, view.id)}#token=${token}`;
+  const link = linkTo({ token });
   return (
     <div class="share-link return-link">
       <h2>{text.schedule.returnTitle}</h2>

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { segment } from "../../client/core/calls.ts";
 import { isGuest } from "../../client/core/api.ts";
 import { isPrivate } from "../../client/core/place.ts";
 import type { Session } from "../../client/room/session.ts";
@@ -23,7 +24,7 @@ interface Props {
 export function Silence({ session, person, close, silenced }: Props & { silenced: boolean }): JSX.Element {
   const [lifts] = useState(silenced);
   const [busy, run] = useBusy();
-  const send = () => session.api.send(lifts ? "DELETE" : "PUT", `/participants/${encodeURIComponent(person.user)}/silence`);
+  const send = () => session.api.send(lifts ? "DELETE" : "PUT", `/participants/${segment(person.user)}/silence`);
   return (
     <div class="silence">
       <button type="button" class="plain" disabled={busy} onClick={() => void run(send).then((done) => done && close())}>
@@ -47,7 +48,7 @@ export function Removal({ session, person, close, bans }: Props & { bans: boolea
     <div class="form">
       <label class="field">
         <span>{text.person.reason}</span>
-        <input dir="auto" maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
+        <input name="reason" dir="auto" maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
       </label>
       {!bans && (
         <label class="check">
@@ -67,7 +68,7 @@ export function Removal({ session, person, close, bans }: Props & { bans: boolea
           {text.room.keep}
         </button>
         <button type="button" class="danger" disabled={busy} onClick={() => void run(send).then((done) => done && close())}>
-          {bans ? text.moderation.banSure({ name: person.name }) : text.person.removeSure({ name: person.name })}
+          {ban ? text.moderation.banSure({ name: person.name }) : text.person.removeSure({ name: person.name })}
         </button>
       </Footer>
     </div>

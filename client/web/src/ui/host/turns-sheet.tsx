@@ -37,7 +37,7 @@ export function TurnsSheet({ session, view, close }: { session: Session; view: V
             </button>
           )}
           <button type="button" class="primary" disabled={busy} onClick={() => act(() => session.api.rotate(seconds))}>
-            {text.turns.start}
+            {view.rotation ? text.create.save : text.turns.start}
           </button>
         </Footer>
       </div>

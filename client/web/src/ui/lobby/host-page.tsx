@@ -2,6 +2,7 @@ import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useId, useState } from "preact/hooks";
 import type { Profile, Summary } from "../../client/core/api.ts";
 import type { Host } from "../../client/core/hosts.ts";
+import type { Segment } from "../../client/core/calls.ts";
 import { getHost } from "../../client/core/hosts.ts";
 import { following } from "../../client/room/following.ts";
 import "../../style/host-page.css";
@@ -18,7 +19,7 @@ import { LanguageChoice } from "../settings/language.tsx";
 import { Legal } from "../shared/legal.tsx";
 import { Player } from "./mini-player.tsx";
 import { ProfileSheet } from "../settings/profile.tsx";
-import { useShareOrigin } from "../shared/share-origin.ts";
+import { useShareOrigin } from "../shared/links.ts";
 import { ReportButton } from "../room/report.tsx";
 import { Link, QR } from "../room/share.tsx";
 import { PodcastEmail } from "./podcast-email.tsx";
@@ -29,7 +30,7 @@ const refreshMs = 15_000;
 type Sheet = "share" | "calendar" | "podcast" | "profile";
 
 /** useHost polls a host's page. host is undefined until it has loaded, and null if the user has no public rooms. */
-function useHost(segment: string): { host: Host | null | undefined; failed: boolean; reload: () => void } {
+function useHost(segment: Segment): { host: Host | null | undefined; failed: boolean; reload: () => void } {
   const app = useApp();
   const [host, setHost] = useState<Host | null>();
   const [failed, setFailed] = useState(false);
@@ -55,7 +56,7 @@ function useHost(segment: string): { host: Host | null | undefined; failed: bool
 }
 
 /** HostPage shows a host's profile and public rooms. segment is the part of the path that names the host. */
-export function HostPage({ segment }: { segment: string }): JSX.Element {
+export function HostPage({ segment }: { segment: Segment }): JSX.Element {
   const app = useApp();
   const origin = useShareOrigin();
   const { host, failed, reload } = useHost(segment);

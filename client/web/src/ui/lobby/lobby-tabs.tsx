@@ -8,6 +8,7 @@ import { Cards } from "./cards.tsx";
 import { FollowerCount } from "./followers.tsx";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { ListStatus, More, type Rooms, useRooms } from "./room-list.tsx";
+import { useInvited } from "./invited.ts";
 
 /** The text of an empty state. */
 interface EmptyText {
@@ -34,7 +35,7 @@ export function Replays(): JSX.Element {
   return <Agenda rooms={rooms} past={text.lists.replays} empty={{ title: text.lists.noReplays, lead: text.lists.noReplaysLead }} />;
 }
 
-/** Mine lists the user's own rooms and recordings, including unlisted and private ones. */
+/** Mine lists the user's own rooms and recordings, including unlisted and private ones, and the private rooms that they were invited to. */
 export function Mine(): JSX.Element {
   const { identity, door } = useStore(useApp().state);
   const guest = identity ? isGuest(identity.user) : door?.guests !== false;
@@ -49,7 +50,10 @@ export function Mine(): JSX.Element {
 }
 
 function OwnRooms({ user, empty }: { user: string; empty: EmptyText }): JSX.Element {
-  const rooms = useRooms((lobby) => lobby.mine(user), 1);
+  const own = useRooms((lobby) => lobby.mine(user), 1);
+  const search = useStore(lobbyOf(useApp()).wanted).search.toLowerCase();
+  const invited = useInvited(user).filter(({ id, title }) => title.toLowerCase().includes(search) && !own.rooms?.some((room) => room.id === id));
+  const rooms = { ...own, rooms: own.rooms && [...own.rooms, ...invited], total: own.total + invited.length };
   return <Agenda rooms={rooms} past={text.lists.past} empty={empty} head={<FollowerCount key={user} min={1} />} />;
 }
 

@@ -5,6 +5,7 @@ import { text } from "../../text/text.ts";
 import { useBottomBar } from "../shared/bottom-bar.ts";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { Cross, Pause, Play } from "../shared/icons.tsx";
+import { lowerHand } from "../room/leave-room.ts";
 import { useLockScreen } from "../room/room.tsx";
 
 /** Player is the lobby's mini player for the background room. It links back to the room. */
@@ -31,6 +32,10 @@ function Playing({ room, session }: { room: string; session: Session }): JSX.Ele
     session.unlock();
     if (!joined) session.join();
   };
+  const leave = () => {
+    lowerHand(app, session);
+    app.background.stop();
+  };
   return (
     <section ref={bar} class="player" aria-label={text.player.label}>
       <button type="button" class="player-room" title={text.player.back({ title })} onClick={() => app.go(`/r/${room}`)}>
@@ -49,7 +54,7 @@ function Playing({ room, session }: { room: string; session: Session }): JSX.Ele
       >
         {plays ? <Pause /> : <Play />}
       </button>
-      <button type="button" class="round quiet" aria-label={text.room.leave} title={text.room.leave} onClick={() => app.background.stop()}>
+      <button type="button" class="round quiet" aria-label={text.room.leave} title={text.room.leave} onClick={leave}>
         <Cross />
       </button>
     </section>

@@ -1,4 +1,5 @@
 import type { JSX } from "preact";
+import type { Segment } from "../../client/core/calls.ts";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { HostPage } from "./host-page.tsx";
 import { TransferPage } from "../settings/transfer.tsx";
@@ -7,5 +8,5 @@ import { TransferPage } from "../settings/transfer.tsx";
 export function OtherPage(): JSX.Element {
   useStore(useApp().state); // it changes with every navigation
   const [, kind, user = ""] = location.pathname.split("/");
-  return kind === "u" ? <HostPage key={user} segment={user} /> : <TransferPage />;
+  return kind === "u" ? <HostPage key={user} segment={user as Segment} /> : <TransferPage />;
 }

@@ -18,7 +18,7 @@ export function QuestionsChip(props: StatusProps): JSX.Element | null {
   const waiting = useStore(props.session.presence, ({ questions }) => questions);
   if ((props.view.questions?.policy ?? "off") === "off") return null;
   if (moderates(props.session.role)) return <HostChip {...props} />;
-  const label = waiting > 0 ? `${count(waiting)} · ${text.questions.ask}` : text.questions.ask;
+  const label = waiting > 0 ? `${text.questions.ask} (${count(waiting)})` : text.questions.ask;
   return <Chip kind="questions" icon={<Question />} label={label} onClick={() => props.open({ is: "questions" })} />;
 }
 

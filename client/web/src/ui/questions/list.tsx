@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
+import { segment } from "../../client/core/calls.ts";
 import type { Question } from "../../client/core/questions.ts";
 import { count, text } from "../../text/text.ts";
 import { ReportForm } from "../room/report.tsx";
@@ -36,7 +37,7 @@ export function QuestionList({ questions, ...props }: Props & { questions: reado
         <ReportForm
           title={text.questions.report}
           subject={reported}
-          report={(body) => props.session.api.send("POST", `/questions/${encodeURIComponent(reported)}/reports`, body)}
+          report={(body) => props.session.api.send("POST", `/questions/${segment(reported)}/reports`, body)}
           close={() => report(null)}
         />
       )}

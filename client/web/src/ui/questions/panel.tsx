@@ -27,7 +27,7 @@ const shortList = 10;
 export function HostChip({ session, view, open }: StatusProps): JSX.Element {
   const { counts } = useQuestions(session, { limit: 1 });
   const waiting = view.questions?.policy === "manual" ? counts.pending : counts.approved;
-  const label = waiting > 0 ? `${count(waiting)} · ${text.questions.title}` : text.questions.title;
+  const label = waiting > 0 ? `${text.questions.title} (${count(waiting)})` : text.questions.title;
   return <Chip kind="questions" icon={<Question />} label={label} onClick={() => open({ is: "questions" })} />;
 }
 

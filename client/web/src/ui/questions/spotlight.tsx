@@ -51,6 +51,8 @@ function CurrentPoll({ session, poll }: { session: Session; poll: Poll }): JSX.E
   const [own, setOwn] = useState<Poll | null>(null); // the poll as this user may see it
   const [busy, run] = useAction();
   const summary = useRef<HTMLElement>(null);
+  const card = useRef<HTMLDetailsElement>(null);
+  useEffect(() => void (card.current!.open = true), [open]); // the user may have collapsed it
   const keep = (next: Poll) => setOwn((before) => (before?.choice === undefined ? next : { ...next, choice: before.choice }));
   useEffect(() => app.say(`${open ? text.polls.poll : text.polls.isClosed} ${poll.text}`), [open]);
   // The user may have voted before a reload. A host also follows the results that are hidden from others.
@@ -64,7 +66,7 @@ function CurrentPoll({ session, poll }: { session: Session; poll: Poll }): JSX.E
   };
   const shown: Poll = { ...(own?.counts && !poll.counts ? own : poll), ...(own?.choice !== undefined && { choice: own.choice }) };
   return (
-    <details class="spotlight-card" open={shown.choice === undefined}>
+    <details ref={card} class="spotlight-card" open>
       <summary ref={summary}>
         <span class="soft fine">
           {text.polls.poll} · {pollStatus(shown)}
@@ -79,6 +81,15 @@ function CurrentPoll({ session, poll }: { session: Session; poll: Poll }): JSX.E
           {poll.text}
         </span>
       </summary>
+      {hosts && (
+        <p class="question-actions">
+          {open ? (
+            <Action label={text.polls.close} work={() => questions.closePoll(poll.id)} />
+          ) : (
+            <Action label={text.questions.hide} work={questions.hidePoll} />
+          )}
+        </p>
+      )}
       {open && joined && !hosts && shown.choice === undefined ? (
         <ul class="poll-options" aria-busy={busy}>
           {poll.options.map((option, i) => (
@@ -93,15 +104,6 @@ function CurrentPoll({ session, poll }: { session: Session; poll: Poll }): JSX.E
         <PollResults poll={shown} />
       )}
       {open && !joined && !hosts && <p class="soft fine">{text.questions.join}</p>}
-      {hosts && (
-        <p class="question-actions">
-          {open ? (
-            <Action label={text.polls.close} work={() => questions.closePoll(poll.id)} />
-          ) : (
-            <Action label={text.questions.hide} work={questions.hidePoll} />
-          )}
-        </p>
-      )}
     </details>
   );
 }

@@ -14,7 +14,10 @@ export function useDownloadToken(session: Session, needed: boolean): string | un
     const renew = () => void session.api.downloadToken().then(setToken, () => setToken((old) => old ?? ""));
     renew();
     const timer = setInterval(renew, renewMs);
-    return () => clearInterval(timer);
+    return () => {
+      clearInterval(timer);
+      setToken(undefined); // it may have expired when it is needed again
+    };
   }, [session, needed]);
   return needed ? token : "";
 }

@@ -10,7 +10,7 @@ import { RecoveryOffer } from "../settings/recovery.tsx";
 import { span, text } from "../../text/text.ts";
 import { Dialog, Footer, reveal } from "../shared/dialog.tsx";
 import { Cross, Plus } from "../shared/icons.tsx";
-import { useShareOrigin } from "../shared/share-origin.ts";
+import { useShareOrigin } from "../shared/links.ts";
 import { Keeping } from "./keeping.tsx";
 
 /** Editor saves the owner's edits. save resolves after the recording has been reloaded, and reports whether the edit was saved. */

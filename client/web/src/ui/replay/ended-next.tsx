@@ -10,7 +10,7 @@ import { FollowButton } from "../shared/follow.tsx";
 import { useLater } from "../shared/hooks.ts";
 import { HostLink } from "../shared/host-link.tsx";
 import { Share } from "../shared/icons.tsx";
-import { invites } from "../shared/ownership.ts";
+import { admits } from "../shared/ownership.ts";
 
 export { AttendanceDownload } from "./attendance.tsx";
 export { EndedQuestions } from "../questions/entry.tsx";
@@ -32,11 +32,11 @@ export function EndedHost({ view }: { view: View }): JSX.Element {
   );
 }
 
-/** EndedShare lets the host of an ended private room change its invitation, where no replay offers that. */
+/** EndedShare lets the host of an ended room change its invitation or make it public, where no replay offers that. */
 export function EndedShare({ session, view }: { session: Session; view: View }): JSX.Element | null {
   const [open, setOpen] = useState(false);
   const sheet = useLater(open, () => import("../room/share.tsx"));
-  if (!invites(view)) return null;
+  if (!admits(session, view) || (view.visibility === "public" && !open)) return null;
   return (
     <>
       <button type="button" class="plain" onClick={() => setOpen(true)}>

@@ -6,7 +6,7 @@ import type { Session } from "../../client/room/session.ts";
 import { text, when } from "../../text/text.ts";
 import { Farewell } from "../shared/farewell.tsx";
 import { useLater } from "../shared/hooks.ts";
-import { invites, ownerOf } from "../shared/ownership.ts";
+import { admits, ownerOf } from "../shared/ownership.ts";
 
 /** Ended is the screen of an ended room. If the user may play its recording, it is the replay page. The host also sees a summary and can erase the room. */
 export function Ended({ session, view }: { session: Session; view: View }): JSX.Element {
@@ -19,16 +19,18 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   const playable = recording && !deleted && (recording.access !== "private" || owns);
   const offered = useEver(playable === true);
   const speaks = useEver(recording?.agreed.includes(session.me ?? "") === true) && !deleted; // Voice also confirms a withdrawal
-  const changes = recording !== undefined || invites(view);
+  const changes = recording !== undefined || admits(session, view);
   useEffect(() => (changes ? session.followEnded() : undefined), [session, changes]);
   const replay = useLater(playable === true, () => import("./replay.tsx"));
   const cohosted = ownerOf(view) !== session.me && moderates(session.role);
   const summary = useLater(ownerOf(view) === session.me || cohosted, () => import("./summary.tsx"));
   const next = useLater(false, () => import("./ended-next.tsx"));
+  const reason = view.operatorEnd?.reason ?? "";
   const actions = (
     <>
       {next && !playable && <next.EndedHost view={view} />}
-      {next && !playable && <next.ScheduleNext view={view} />}
+      {playable && view.operatorEnd && <p class="notice">{[text.gone.operator, reason && text.gone.reason({ reason })].filter(Boolean).join(" · ")}</p>}
+      {next && !playable && !view.operatorEnd && <next.ScheduleNext view={view} />}
       {next && !playable && <next.EndedShare session={session} view={view} />}
       {recording && !playable && !offered && !deleted && <p class="soft">{text.recording.notShared}</p>}
       {ownerOf(view) === session.me && !view.cancelled && summary && <summary.RoomSummary session={session} view={view} />}
@@ -40,6 +42,7 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
       {!playable && ownerOf(view) === session.me && summary && <summary.Erase session={session} />}
     </>
   );
+  if (view.operatorEnd && !playable) return <Farewell title={text.gone.operator} lead={view.title} reason={reason} below={actions} />;
   if (view.cancelled)
     return (
       <Farewell

@@ -21,7 +21,7 @@ export function useFile(session: Session, room: string, recorded: Recorded, edit
   const { door } = useStore(app.state);
   const restricted = recorded.access === "private" || door?.guests === false;
   const guarded = restricted || isPrivate(room); // a private room's invitation link may be enough
-  const token = useDownloadToken(session, guarded);
+  const token = useDownloadToken(session, guarded && session.me !== undefined);
   const url = (credential: string | boolean, as?: RecordingFormat) => app.apiIn(room).recording(room, credential, edition, as, language);
   return {
     // The user's own token is the last resort, for a node that does not accept the download token. Links never contain it.

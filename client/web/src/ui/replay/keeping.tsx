@@ -1,5 +1,6 @@
 import type { JSX, RefObject } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import type { RoomRoutes } from "../../client/core/calls.ts";
 import { countPlay } from "../../client/core/plays.ts";
 import type { Recorded } from "../../client/core/recorded.ts";
 import type { Session } from "../../client/room/session.ts";
@@ -35,7 +36,7 @@ export function useCountPlay(session: Session, audio: RefObject<HTMLAudioElement
 }
 
 /** useResource loads one of the room's resources whenever inputs change. The result is undefined at first, and null after a failure. */
-function useResource<T>(session: Session, path: string, inputs: unknown[]): T | null | undefined {
+function useResource<T>(session: Session, path: RoomRoutes["GET"], inputs: unknown[]): T | null | undefined {
   const [value, setValue] = useState<T | null>();
   useEffect(() => {
     let current = true;

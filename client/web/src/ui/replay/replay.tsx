@@ -25,9 +25,9 @@ import { ChapterEditor, type Editor, Publishing } from "./editor.tsx";
 import { type Index, useIndex } from "./recording-index.ts";
 import { Chapters, Links, ReplayStage, Turns } from "./parts.tsx";
 import { ReplayPlayer } from "./controls.tsx";
-import { useShareOrigin } from "../shared/share-origin.ts";
+import { useRoomLink } from "../shared/links.ts";
 import { TranscriptPanel } from "./transcript.tsx";
-import { invites, ownerOf } from "../shared/ownership.ts";
+import { admits, ownerOf } from "../shared/ownership.ts";
 import { ReportButton } from "../room/report.tsx";
 import { Withdraw } from "../room/withdraw.tsx";
 import { DeleteSheet, type Deletion } from "./delete.tsx";
@@ -48,7 +48,10 @@ interface Props {
 export function Replay({ session, view, owns, speaks, deleted, children }: Props): JSX.Element {
   const app = useApp();
   const [withdrawn, setWithdrawn] = useState(false);
-  const [{ recorded, original, language, failure, edition }, reload] = useIndex(session, JSON.stringify([withdrawn, view.recording?.cuts]));
+  const [{ recorded, original, language, failure, edition }, reload] = useIndex(
+    session,
+    JSON.stringify([withdrawn, view.recording?.cuts, view.recording?.agreed]),
+  );
   const [mode, open] = useState<Mode>(null);
   const [busy, run] = useBusy();
   const [cut, setCut] = useState(view.recording?.cut === true); // the view may lag behind an edit
@@ -89,7 +92,7 @@ export function Replay({ session, view, owns, speaks, deleted, children }: Props
           </Unavailable>
         )}
         <div class="replay-more">
-          <ScheduleNext view={view} />
+          {!view.operatorEnd && <ScheduleNext view={view} />}
           <div class="replay-panel replay-actions">{children}</div>
         </div>
       </main>
@@ -206,7 +209,7 @@ interface RecordingProps {
 
 /** Recording is the part of the page that follows the playback position. */
 function Recording({ session, view, recorded, original, language, edition, editor, retry, mode, open, buttons }: RecordingProps): JSX.Element {
-  const origin = useShareOrigin();
+  const linkTo = useRoomLink(view);
   const copy = useCopy();
   const { sources, download, mp3 } = useFile(session, view.id, recorded, edition, language);
   const playback = usePlayback(recorded, sources, session.shown.value.bookmark);
@@ -215,7 +218,7 @@ function Recording({ session, view, recorded, original, language, edition, edito
   const { title } = detailsOf(view);
   useLockScreen(playback, title, hostName(view), linkOf(location.origin, view.id));
   const invitation = useInvitation(view);
-  const link = (query: string) => linkOf(origin, view.id) + query + (query && language && `&lang=${language}`) + invitation.replace(/^[^#]*/, "");
+  const link = (query: string) => linkTo({ key: invitation }, query + (query && language && `&lang=${language}`));
   const approvedPins = () => pinsOf(view).filter(({ approved }) => approved);
   const pins = useMemo(() => placed(recorded, approvedPins()), [recorded, view]);
   const unplayable = formats.length === 0 || (formats[0] === "mp3" && playback.failed); // the node may be unable to make MP3 files
@@ -272,7 +275,8 @@ function Recording({ session, view, recorded, original, language, edition, edito
           choosePassage={unplayable || recorded.duration <= trimMin ? null : () => open("passage")}
           close={() => open(null)}
         >
-          {invites(view) && <Admission session={session} view={view} invitation={invitation} />}
+          {view.visibility === "private" && invitation === "" && <p class="soft fine">{text.admission.closed}</p>}
+          {admits(session, view) && <Admission session={session} view={view} invitation={invitation} />}
         </ShareSheet>
       )}
     </>

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
+import { query, segment } from "../../client/core/calls.ts";
 import { directionOf, languageName } from "../../client/core/captions.ts";
 import { Problem } from "../../client/core/problem.ts";
 import type { Recorded } from "../../client/core/recorded.ts";
@@ -41,7 +42,7 @@ function useTranscript({ session, view, recorded }: Props, wanted: string): { tr
   const reload = () => setRevision((n) => n + 1);
   useEffect(() => {
     let live = true;
-    const get = (lang: string) => session.api.send<Transcript>("GET", lang === "" ? route : `${route}?lang=${encodeURIComponent(lang)}`);
+    const get = (lang: string) => session.api.send<Transcript>("GET", `${route}${query({ lang })}`);
     const missing = (error: unknown) => error instanceof Problem && error.status === 404;
     const load = async () => {
       let loaded: Transcript | null = null;
@@ -169,9 +170,9 @@ function LineEditor({ session, row, lang, saved, close }: { session: Session; ro
   const app = useApp();
   const [busy, run] = useBusy();
   const [draft, setDraft] = useState(row.text);
-  const send = (method: string, body?: unknown) =>
+  const send = (method: "PATCH" | "DELETE", body?: unknown) =>
     void run(async () => {
-      await session.api.send(method, `${route}/${row.id}`, body);
+      await session.api.send(method, `${route}/${segment(row.id)}`, body);
       saved();
       close();
       app.say(text.replay.saved);

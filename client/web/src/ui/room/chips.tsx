@@ -2,11 +2,11 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { languageName } from "../../client/core/captions.ts";
-import { onStage } from "../../client/core/view.ts";
+import { moderates, onStage } from "../../client/core/view.ts";
 import { count, list, text } from "../../text/text.ts";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { icon } from "../shared/icons.tsx";
-import { Globe, Shield, Subtitles } from "../shared/menu-icons.tsx";
+import { Bars, Globe, Shield, Subtitles } from "../shared/menu-icons.tsx";
 import { QuestionsChip } from "../questions/entry.tsx";
 import { voiceReceivers } from "./bots.tsx";
 import { isRecorded } from "./consent.ts";
@@ -30,11 +30,18 @@ export function Chips(props: StatusProps): JSX.Element {
       <RecordingChip {...props} />
       {props.view.raid && <Chip kind="raid" icon={<Shield />} label={text.moderation.raidChip} onClick={() => props.open({ is: "raid" })} />}
       <QuestionsChip {...props} />
+      <PollChip {...props} />
       {props.view.interpretation && <LanguageChip {...props} />}
       <RecognizerChip {...props} />
       <BotsChip {...props} />
     </>
   );
+}
+
+/** PollChip lets a host start a poll while none is shown. */
+function PollChip({ session, view, open }: StatusProps): JSX.Element | null {
+  if (view.state !== "live" || view.poll || !moderates(session.role)) return null;
+  return <Chip kind="poll" icon={<Bars />} label={text.polls.poll} detail={text.polls.start} onClick={() => open({ is: "poll" })} />;
 }
 
 /** RecordingChip remains after the recording has stopped, for users who may want to remove their voice. */

@@ -12,6 +12,7 @@ import { useBottomBar } from "../shared/bottom-bar.ts";
 import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useApp, useBusy, useLater, useStore } from "../shared/hooks.ts";
 import { Check, Cross, Door, Hand, HandDown, Play, Smile, Waveform } from "../shared/icons.tsx";
+import { leaveRoom } from "./leave-room.ts";
 import { ifAbleToSpeak } from "./may-speak.ts";
 import type { Sheet } from "./menu.tsx";
 import { MicrophoneButton } from "./microphone.tsx";
@@ -45,11 +46,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
   const inviter = session.me === undefined ? undefined : view.invitations[session.me]?.by;
   const waiting = place(view, session.me);
   const reacts = mayReact(view, session.role);
-  const leave = () => {
-    if (session.role === "host") return open({ is: "leave" });
-    session.leave();
-    app.say(text.announce.left);
-  };
+  const leave = () => (session.role === "host" ? open({ is: "leave" }) : leaveRoom(app, session));
   return (
     <>
       <div class="dock-words">

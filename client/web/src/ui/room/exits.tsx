@@ -15,7 +15,7 @@ export function Exits({ session, view, open }: StatusProps): JSX.Element | null 
   const { joined } = useStore(session.shown);
   const [busy, run] = useBusy();
   const act = (work: () => Promise<void>) => void run(work).then((done) => done && open(null));
-  if (!joined) return null;
+  if (!joined && view.state !== "live") return null;
   const owner = view.standIn?.for;
   const reclaim = owner !== undefined && owner === session.me && (
     <button type="button" class="plain" disabled={busy} onClick={() => act(() => session.api.setRole(owner, "host"))}>

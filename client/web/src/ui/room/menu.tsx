@@ -1,4 +1,5 @@
 import type { ComponentChildren, JSX } from "preact";
+import { useEffect } from "preact/hooks";
 import { mayAsk, moderates, onStage, place } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { keepSettings, loadSettings } from "../../client/room/settings.ts";
@@ -15,7 +16,7 @@ import { useLater, useStore } from "../shared/hooks.ts";
 import { Flag, Hand, Pencil } from "../shared/icons.tsx";
 import { InterpretationSheet } from "../host/interpretation-setup.tsx";
 import { LanguageChoice } from "../settings/language.tsx";
-import { LeaveSheet } from "./leave.tsx";
+import { LeaveSheet, LobbySheet } from "./leave.tsx";
 import { Legal } from "../shared/legal.tsx";
 import { Bars, Book, Globe, Link, People, Person, Question, Subtitles } from "../shared/menu-icons.tsx";
 import type { Chosen } from "./person.tsx";
@@ -55,14 +56,24 @@ export type Sheet = Kind & { from?: Sheet };
 type Kind =
   | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "leave" | "captions" | "language" | "interpretation" }
   | { is: "recording" | "recognizer" | "bots" | "locked" | "mode" | "room-settings" | "moderation" | "own-settings" | "questions" | "poll" }
-  | { is: "sound-check" | "play" | "cant-hear" | "schedule" | "raid" | "end" }
+  | { is: "sound-check" | "play" | "cant-hear" | "schedule" | "raid" | "end" | "lobby" | "title" }
   | { is: "other-browser"; listening?: true }
   | { is: "person"; person: Chosen }
   | { is: "report"; person: Chosen | null };
 
-/** Sheets shows the sheet that was asked for. One that was opened from another has a button that leads back. */
+/** applies reports whether the reason for a sheet still holds. */
+function applies({ is }: Sheet, { session, view }: Omit<StatusProps, "open">): boolean {
+  if (["host", "leave", "end"].includes(is)) return session.role === "host";
+  if (["room-settings", "moderation", "edit", "title", "turns", "record", "bans", "captions", "interpretation", "poll"].includes(is)) return moderates(session.role);
+  if (["pin", "play", "lobby"].includes(is)) return onStage(session.role);
+  return is === "locked" ? view.locked === true : is === "raid" ? view.raid !== undefined : true;
+}
+
+/** Sheets shows the sheet that was asked for, as long as it applies. One that was opened from another has a button that leads back. */
 export function Sheets({ session, view, sheet, open }: StatusProps & { sheet: Sheet | null }): JSX.Element | null {
-  if (!sheet) return null;
+  const outdated = sheet !== null && !applies(sheet, { session, view });
+  useEffect(() => void (outdated && open(null)), [outdated]);
+  if (!sheet || outdated) return null;
   const { from } = sheet;
   return (
     <GoBack.Provider value={from && (() => open(from))}>
@@ -123,7 +134,8 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
     case "pin":
       return <PinForm session={session} close={close} />;
     case "edit":
-      return <EditSheet session={session} view={view} close={close} />;
+    case "title":
+      return <EditSheet session={session} view={view} expanded={sheet.is === "edit"} close={close} />;
     case "schedule":
       return <ScheduleSheet session={session} view={view} close={close} />;
     case "turns":
@@ -142,6 +154,8 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
       return <InterpretationSheet session={session} view={view} close={close} />;
     case "leave":
       return <LeaveSheet {...props} />;
+    case "lobby":
+      return <LobbySheet close={close} />;
     case "end":
       return <EndSheet {...props} />;
     case "host":
@@ -170,7 +184,7 @@ function Menu(props: StatusProps): JSX.Element {
   const { session, view, open } = props;
   const joined = useStore(session.shown, (state) => state.joined);
   const close = () => open(null);
-  if (joined && moderates(session.role)) {
+  if ((joined || view.state === "live") && moderates(session.role)) {
     return (
       <Dialog title={view.title} close={close}>
         <HostMenu {...props} />

@@ -37,24 +37,33 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
   }, [app, muted]);
   // Android can silence the microphone of a hidden page, where only a sound reaches the speaker.
   useUnheard(state.stalled || (voice === "silent" && document.hidden), () => isOpen(voiceOf(session)));
-  const starting = state.microphone !== "on" || (muted && state.voice.at !== "up" && attempts(state.voice) === 0);
+  const wasUp = useRef(false); // since the microphone was turned on
+  wasUp.current = state.microphone === "on" && (wasUp.current || state.voice.at === "up");
+  const starting = state.microphone !== "on" || (muted && !wasUp.current);
+  const failing = state.microphone === "on" && muted && attempts(state.voice) > 1 && session.phase === "live"; // otherwise the bar shows the outage
+  const opening = useRef(false); // the user has turned the microphone on, and waits for its connection
+  useEffect(() => {
+    if (connected && opening.current && muted) app.say(text.announce.micOn);
+    if (connected) opening.current = false;
+  }, [connected]);
   const direct = (app.started === view.id || view.rotation?.user === session.me) && !push && !state.elsewhere && !silenced;
 
   const press = () => {
     if (state.microphone === "off") {
       const connect = async () => {
+        opening.current = !direct;
         await session.openMicrophone();
-        if (!direct) app.say(text.announce.micOn);
-        else if (session.shown.value.microphone === "on") await session.setMuted(false); // otherwise the user left during the permission prompt
+        if (direct && session.shown.value.microphone === "on") await session.setMuted(false); // otherwise the user left during the permission prompt
       };
       void app.attempt(() => ifAbleToSpeak(openSheet, connect));
     } else if (usable && !push) void app.attempt(() => session.setMuted(!muted));
   };
 
   const label =
-    state.microphone === "off" ? (state.elsewhere ? text.room.speakHere : direct ? text.room.speak : text.room.micOpen)
+    silenced && muted ? text.room.micSilenced
+    : state.microphone === "off" ? (state.elsewhere ? text.room.speakHere : direct ? text.room.speak : text.room.micOpen)
     : state.microphone === "asking" ? text.room.micAsking
-    : starting ? text.room.micConnecting
+    : starting ? text.phases.connecting
     : push ? text.room.hold
     : muted ? text.room.unmute
     : text.room.mute;
@@ -64,6 +73,7 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
   useKeys(usable || state.held, push ? hold : undefined, press);
   const words = voiceWords(voice, !!view.backstage);
   const status = starting ? "" : words.status;
+  if (failing) words.warning = state.voiceRefused ? text.mic.refused : text.mic.unreachable;
   useEffect(() => {
     if (!words.warning) return undefined;
     app.say(words.warning);
@@ -96,7 +106,7 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
         }
         label={label}
         state={status}
-        disabled={(state.muting && muted && !push) || (state.microphone === "off" ? undecided : !usable)}
+        disabled={(state.muting && muted && !push) || (state.microphone === "off" ? undecided || silenced : !usable)}
         onClick={press}
         onPointerDown={() => hold(true)}
         onPointerUp={() => hold(false)}

@@ -14,7 +14,7 @@ import { text } from "../../text/text.ts";
 import { validToken } from "../settings/guest.ts";
 import { useApp, useCopy } from "../shared/hooks.ts";
 import { Copy, Cross } from "../shared/icons.tsx";
-import { useShareOrigin } from "../shared/share-origin.ts";
+import { useShareOrigin } from "../shared/links.ts";
 import type { Sheet } from "./menu.tsx";
 import { Footer } from "../shared/dialog.tsx";
 

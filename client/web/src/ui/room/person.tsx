@@ -1,5 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useId, useState } from "preact/hooks";
+import { segment } from "../../client/core/calls.ts";
 import type { Role, View } from "../../client/core/view.ts";
 import { moderates, onStage, outranks, roleOf } from "../../client/core/view.ts";
 import { setsVolume } from "../../client/media/platform.ts";
@@ -111,7 +112,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
           label={text.moderation.exempt}
           lead={text.moderation.exemptLead}
           checked={exempt}
-          save={(on) => session.api.send(on ? "PUT" : "DELETE", `/participants/${encodeURIComponent(person.user)}/exemption`)}
+          save={(on) => session.api.send(on ? "PUT" : "DELETE", `/participants/${segment(person.user)}/exemption`)}
         />
       )}
       {commands ? (
@@ -223,14 +224,17 @@ function Promotion({ session, person, role, close }: { session: Session; person:
   const label = role === "host" ? text.person.handOverSure : text.moderation.cohostSure;
   const promote = () => void run(() => session.api.setRole(person.user, role)).then((done) => done && close());
   return (
-    <Footer>
-      <button type="button" class="plain" onClick={close}>
-        {text.room.keep}
-      </button>
-      <button type="button" class="danger" disabled={busy} onClick={promote}>
-        {label({ name: person.name })}
-      </button>
-    </Footer>
+    <>
+      <p>{role === "host" ? text.person.handOverLead : text.moderation.cohostLead}</p>
+      <Footer>
+        <button type="button" class="plain" onClick={close}>
+          {text.room.keep}
+        </button>
+        <button type="button" class="primary" data-confirms disabled={busy} onClick={promote}>
+          {label({ name: person.name })}
+        </button>
+      </Footer>
+    </>
   );
 }
 
@@ -250,7 +254,7 @@ function Because(props: { label: string; act: (reason: string) => Promise<unknow
       <form id={form} class="form" onSubmit={submit}>
         <label class="field">
           <span>{text.person.warnReason}</span>
-          <input dir="auto" required maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
+          <input name="reason" dir="auto" required maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
         </label>
         {props.children}
       </form>

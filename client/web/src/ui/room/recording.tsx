@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { query } from "../../client/core/calls.ts";
 import type { Door } from "../../client/core/api.ts";
 import { assignment } from "../../client/core/interpretation.ts";
 import { isPrivate } from "../../client/core/place.ts";
@@ -77,9 +78,8 @@ function Agree({ session, view }: Props): JSX.Element {
   const { door } = useStore(app.state);
   const [fresh, setFresh] = useState(false);
   useEffect(() => void app.refreshDoor().then(() => setFresh(true)), []);
-  const query = mayBeKept(view, door) ? "?whilePublished=true" : "";
   const [busy, run] = useBusy();
-  const agree = () => void run(() => session.api.send<void>("PUT", `/recording/agreement${query}`));
+  const agree = () => void run(() => session.api.send<void>("PUT", `/recording/agreement${query({ whilePublished: mayBeKept(view, door) })}`));
   return (
     <button type="button" class="plain" disabled={busy || !fresh} onClick={agree}>
       {text.recording.agree}

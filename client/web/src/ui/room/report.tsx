@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
-import { Problem } from "../../client/core/problem.ts";
+import { query } from "../../client/core/calls.ts";
 import { updateSentReports } from "../../client/room/reports.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
@@ -22,13 +22,8 @@ function speakersOf(session: Session): Array<[string, string]> {
 }
 
 /** sendReport includes the pass of a locked room, without which another node keeps no audio. */
-async function sendReport(session: Session, body: object): ReturnType<FormProps["report"]> {
-  try {
-    if (session.pass) return await session.api.send("POST", `/reports?pass=${session.pass}`, body);
-  } catch (error) {
-    if (!(error instanceof Problem) || ![400, 422].includes(error.status)) throw error; // release 0.7.0 refuses the parameter
-  }
-  return session.api.send("POST", "/reports", body);
+function sendReport(session: Session, body: object): ReturnType<FormProps["report"]> {
+  return session.api.send("POST", `/reports${query({ pass: session.pass })}`, body);
 }
 
 /** ReportSheet reports a user to the operator. Without one, it reports the room, and offers to name a speaker. */

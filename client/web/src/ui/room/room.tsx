@@ -18,9 +18,10 @@ import { Crowd } from "./crowd.tsx";
 import { Captions, Dock } from "./dock.tsx";
 import { Ended, Successor, Voice } from "../replay/ended.tsx";
 import { Farewell } from "../shared/farewell.tsx";
-import { prefetching, useApp, useLater, useMedia, useNow, useStore, useTitle } from "../shared/hooks.ts";
+import { prefetching, useApp, useBack, useLater, useMedia, useNow, useStore, useTitle } from "../shared/hooks.ts";
 import { HostLink, useHostPage } from "../shared/host-link.tsx";
-import { Back, More, Share } from "../shared/icons.tsx";
+import { Back, More, Pencil, Share } from "../shared/icons.tsx";
+import { lastingRole } from "../shared/ownership.ts";
 import type { Sheet, Sheets } from "./menu.tsx";
 import type { Chosen } from "./person.tsx";
 import { Pins } from "./pins.tsx";
@@ -35,6 +36,15 @@ const quiet: ReadonlySet<News["is"]> = new Set(["on-stage", "off-stage", "retitl
 /** These events change the dock, so they need a note only while a dialog covers it. */
 const shownInDock: ReadonlySet<News["is"]> = new Set(["you-on-stage", "you-invited", "mic-taken"]);
 
+/** A notice replaces the earlier one with the same subject. */
+const subjects: Partial<Record<News["is"], string>> = {
+  "you-role": "role", "you-on-stage": "role", "you-off-stage": "role", "you-invited": "role", "you-denied": "role",
+  locked: "lock", unlocked: "lock", recorded: "recording", unrecorded: "recording", retitled: "title",
+};
+
+/** How often the page of a banned user asks whether the ban has been lifted. */
+const banCheckMs = 10_000;
+
 /** Room is one room, from the first look to the last word. */
 export function Room({ room }: { room: string }): JSX.Element {
   const app = useApp();
@@ -48,11 +58,17 @@ export function Room({ room }: { room: string }): JSX.Element {
     setSheet(beside ? null : next);
   };
   const session = useMemo(() => app.background.of(room) ?? app.enter(room), [room]);
+  const told = useRef(new Map<string, string>());
   useEffect(
     () =>
       app.background.show(room, session, (news) => {
-        if (news.is === "you-role" && news.role === "host") return setSheet({ is: "host" });
         const words = tell(news);
+        const subject = subjects[news.is];
+        if (subject) {
+          if (told.current.has(subject)) app.unsay(told.current.get(subject)!);
+          told.current.set(subject, words);
+        }
+        if (news.is === "you-role" && news.role === "host") return setSheet({ is: "host" });
         const inDock = shownInDock.has(news.is) && !document.querySelector("dialog[open]");
         const inQueue = news.is === "raised" || news.is === "pin-proposed";
         if (quiet.has(news.is) || (session.shown.value.joined && (inDock || inQueue))) app.say(words);
@@ -71,6 +87,7 @@ export function Room({ room }: { room: string }): JSX.Element {
     if (settled) prefetching.set({ on: true });
   }, [settled]);
   useEnterCreated(session, view);
+  useLiftedBan(room, gone === "banned");
   useAnnouncedPhase(session);
   useProfiles(session);
   useLockScreen(session, room);
@@ -173,7 +190,16 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
               {view.ownTitle}
             </p>
           )}
-          <h1 dir="auto">{view.title}</h1>
+          <h1 dir="auto">
+            {moderates(lastingRole(session)) ? (
+              <button type="button" class="edit-title" aria-haspopup="dialog" title={text.host.edit} onClick={() => open({ is: "title" })}>
+                {view.title}
+                <Pencil />
+              </button>
+            ) : (
+              view.title
+            )}
+          </h1>
           <Status session={session} view={view} open={open} />
           {runs && later && <later.InLine session={session} />}
           <div class="room-details">
@@ -245,10 +271,12 @@ function Facts({ view, knowsQueue }: { view: View; knowsQueue: boolean }): JSX.E
 
 function Bar({ session, open }: { session: Session; open: (sheet: Sheet) => void }): JSX.Element {
   const app = useApp();
-  const { view, node } = useStore(session.shown);
+  const { view, node, microphone } = useStore(session.shown);
+  const ask = microphone === "on" && (() => open({ is: "lobby" }));
+  useBack(ask);
   return (
     <header class="bar" data-node={node ?? undefined}>
-      <button type="button" class="round quiet" aria-label={text.room.back} title={text.room.back} onClick={() => app.go("/")}>
+      <button type="button" class="round quiet" aria-label={text.room.back} title={text.room.back} onClick={ask || (() => app.go("/"))}>
         <Back />
       </button>
       <PhasePill phase={view?.state === "scheduled" ? "scheduled" : session.phase} stage={onStage(session.role)} />
@@ -284,6 +312,23 @@ function useEnterCreated(session: Session, view: View | null): void {
     session.unlock();
     session.join();
   }, [session, view?.id]);
+}
+
+/** useLiftedBan opens the room again when the user's ban has been lifted. A banned user has no event feed, so it polls. */
+function useLiftedBan(room: string, banned: boolean): void {
+  const app = useApp();
+  useEffect(() => {
+    if (!banned) return;
+    const check = async () => {
+      const view = document.hidden ? undefined : await app.api.room(room).catch(() => undefined);
+      const { identity, visit } = app.state.value;
+      if (!view || view.removed[identity?.user ?? ""]?.ban || !(await app.api.events(room, "", AbortSignal.timeout(2_000)).catch(() => false))) return;
+      app.state.set({ visit: visit + 1 });
+      app.note(text.gone.unbanned);
+    };
+    const timer = setInterval(() => void check(), banCheckMs);
+    return () => clearInterval(timer);
+  }, [banned]);
 }
 
 /** Of a room's thousands not all ask at once who looks otherwise now. */

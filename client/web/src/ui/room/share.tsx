@@ -1,6 +1,5 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { linkOf, speakersLinkOf } from "../../client/core/place.ts";
 import type { View } from "../../client/core/view.ts";
 import { moderates } from "../../client/core/view.ts";
 import type { MadeLink } from "../../client/room/links.ts";
@@ -13,15 +12,15 @@ import { Dialog, Footer, reveal } from "../shared/dialog.tsx";
 import { useBusy, useCopy } from "../shared/hooks.ts";
 import { Copy, Share } from "../shared/icons.tsx";
 import { RevokedNote } from "../host/revoked-note.tsx";
-import { useShareOrigin } from "../shared/share-origin.ts";
+import { useRoomLink } from "../shared/links.ts";
 import { lastingRole } from "../shared/ownership.ts";
 
 /** ShareSheet hands the room's link on: by the system's own sheet, as a copy, as a picture for another phone's camera. */
 export function ShareSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
-  const origin = useShareOrigin();
+  const linkTo = useRoomLink(view);
   const invitation = useInvitation(view);
   const invites = moderates(view.visibility === "private" ? lastingRole(session) : session.role);
-  const listeners = invitation || linkOf(origin, view.id);
+  const listeners = linkTo({ key: invitation });
   return (
     <Dialog title={text.share.title} close={close}>
       <Link label={invitation ? text.admission.invitation : text.share.listeners} url={listeners} title={view.title} main named={invites} />
@@ -35,7 +34,7 @@ export function ShareSheet({ session, view, close }: { session: Session; view: V
 
 /** SpeakerLink creates, shows and revokes the link that invites users to the stage. Only the browser that created the link can show it. */
 function SpeakerLink({ session, view }: { session: Session; view: View }): JSX.Element {
-  const origin = useShareOrigin();
+  const linkTo = useRoomLink(view);
   const [made, setMade] = useState<MadeLink | null>(null);
   const [busy, run] = useBusy();
   const at = view.speakerLink?.at ?? "";
@@ -51,7 +50,7 @@ function SpeakerLink({ session, view }: { session: Session; view: View }): JSX.E
     });
   return (
     <div ref={section} class="share-link">
-      {at !== "" && key !== "" ? <Link label={text.share.speakers} url={speakersLinkOf(origin, view.id, key)} title={view.title} /> : <h3>{text.share.speakers}</h3>}
+      {at !== "" && key !== "" ? <Link label={text.share.speakers} url={linkTo({ speak: key })} title={view.title} /> : <h3>{text.share.speakers}</h3>}
       <RevokedNote view={view} link="speakerLink" />
       <p class="soft fine">{at !== "" && key === "" ? text.share.elsewhere : text.share.speakersLead}</p>
       <div class="actions start">

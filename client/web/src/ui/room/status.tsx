@@ -1,5 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
 import type { View } from "../../client/core/view.ts";
+import { moderates } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { useLater } from "../shared/hooks.ts";
@@ -23,7 +24,7 @@ export function Status(props: StatusProps): JSX.Element {
   const { view, open } = props;
   const { mode } = view;
   const wanted = view.recording ?? view.raid ?? view.bots ?? view.questions ?? view.interpretation ?? view.captions?.recognizer;
-  const more = useLater(!!wanted, () => import("./chips.tsx"));
+  const more = useLater(!!wanted || moderates(props.session.role), () => import("./chips.tsx"));
   return (
     <div class="chips" role="group" aria-label={text.room.status}>
       {more && <more.Chips {...props} />}

@@ -8,20 +8,20 @@ import { text } from "../../text/text.ts";
 import { Dialog, Footer } from "../shared/dialog.tsx";
 import { Farewell } from "../shared/farewell.tsx";
 import { useApp, useBusy, useCopy, useTitle } from "../shared/hooks.ts";
-import { useShareOrigin } from "../shared/share-origin.ts";
+import { useRoomLink } from "../shared/links.ts";
 
 /** Withdrawal tokens by user and room. A room keeps only a few for each user, so copying the link again reuses the token. */
 const tokens = new Map<string, string>();
 
 /** useCopyWithdrawal returns a function that copies the link with which the user can remove their voice later. */
 export function useCopyWithdrawal(session: Session, room: string): () => Promise<void> {
-  const origin = useShareOrigin();
+  const linkTo = useRoomLink(session.shown.value.view ?? { id: room });
   const copy = useCopy();
   return async () => {
     const key = `${session.me} ${room}`;
     const token = tokens.get(key) ?? (await session.api.keyToAgreement());
     tokens.set(key, token);
-    await copy(`${linkOf(origin, room)}#token=${token}`);
+    await copy(linkTo({ token }));
   };
 }
 

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import type { App } from "../../app.ts";
 import type { Transfer } from "../../client/core/account.ts";
 import { createTransfer, signOut, signOutEverywhere, transferLinkOf } from "../../client/core/account.ts";
 import { notificationsOf } from "../../notifications.ts";
@@ -9,7 +10,7 @@ import { Dialog, Footer, GoBack } from "../shared/dialog.tsx";
 import { discardDrafts } from "../shared/draft.ts";
 import { useApp, useBusy, useCopy, useNow } from "../shared/hooks.ts";
 import { Copy } from "../shared/icons.tsx";
-import { useShareOrigin } from "../shared/share-origin.ts";
+import { useShareOrigin } from "../shared/links.ts";
 import { QR } from "../room/share.tsx";
 import { validToken, withCookies } from "./guest.ts";
 import { hasSavedLink, markUnsaved, RecoverySheet } from "./recovery.tsx";
@@ -57,10 +58,7 @@ export function SignOutSheet({ close }: { close: () => void }): JSX.Element {
   const [failed, setFailed] = useState(false);
   const [saving, setSaving] = useState(false);
   const forget = async () => {
-    app.background.stop();
-    app.signOut();
-    discardDrafts();
-    await notificationsOf(app).forget();
+    await forgetUser(app);
     close();
     if (!app.state.value.recoveryKey) app.note(text.devices.signedOut); // the dialog with the new link has the same message
   };
@@ -106,4 +104,40 @@ export function SignOutSheet({ close }: { close: () => void }): JSX.Element {
       </Footer>
     </Dialog>
   );
+}
+
+/** DeleteProfileSheet says what deleting the profile removes, and then deletes it and signs out all devices. */
+export function DeleteProfileSheet({ close }: { close: () => void }): JSX.Element {
+  const app = useApp();
+  const [busy, run] = useBusy();
+  const remove = async () => {
+    await app.api.request("DELETE", "/v1/profile");
+    await signOut(app.state.value.identity?.token);
+    await forgetUser(app);
+    close();
+    app.go("/");
+    app.note(text.profile.deleted);
+  };
+  return (
+    <Dialog title={text.profile.deleteTitle} close={close}>
+      <p>{text.profile.deleteLead}</p>
+      <p class="soft">{text.profile.deleteStays}</p>
+      <Footer>
+        <button type="button" class="plain" onClick={close}>
+          {text.create.cancel}
+        </button>
+        <button type="button" class="danger" disabled={busy} onClick={() => void run(remove)}>
+          {text.gone.eraseConfirm}
+        </button>
+      </Footer>
+    </Dialog>
+  );
+}
+
+/** forgetUser removes everything about the user from this browser. */
+async function forgetUser(app: App): Promise<void> {
+  app.background.stop();
+  app.signOut();
+  discardDrafts();
+  await notificationsOf(app).forget();
 }

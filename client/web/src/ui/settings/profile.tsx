@@ -5,7 +5,7 @@ import { isHeic } from "../../client/core/picture.ts";
 import { Said } from "../../client/core/problem.ts";
 import { text } from "../../text/text.ts";
 import { Avatar } from "../shared/avatar.tsx";
-import { SignOutSheet, TransferSheet } from "./devices.tsx";
+import { DeleteProfileSheet, SignOutSheet, TransferSheet } from "./devices.tsx";
 import { Dialog, Footer, GoBack } from "../shared/dialog.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { HostLink } from "../shared/host-link.tsx";
@@ -17,7 +17,7 @@ import "../../style/profile.css";
 /** Side of the square that is uploaded, in pixels: as large as the node keeps it. */
 const pictureSide = 256;
 
-const sheets = { transfer: TransferSheet, recovery: RecoverySheet, "sign-out": SignOutSheet };
+const sheets = { transfer: TransferSheet, recovery: RecoverySheet, "sign-out": SignOutSheet, delete: DeleteProfileSheet };
 
 /** ProfileSheet is what others see of this person. fixed is set while a room keeps showing the earlier name and picture. */
 export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close: () => void }): JSX.Element {
@@ -78,6 +78,7 @@ export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close:
             <span>{text.name.label}</span>
             <input
               dir="auto"
+              name="name"
               required
               maxLength={nameMax}
               autocomplete="nickname"
@@ -87,7 +88,7 @@ export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close:
           </label>
           <label class="field">
             <span>{text.profile.bio}</span>
-            <input dir="auto" maxLength={280} value={profile.bio ?? ""} onInput={(event) => setProfile({ ...profile, bio: event.currentTarget.value })} />
+            <input name="bio" dir="auto" maxLength={280} value={profile.bio ?? ""} onInput={(event) => setProfile({ ...profile, bio: event.currentTarget.value })} />
           </label>
           <label class="check">
             <input type="checkbox" role="switch" checked={profile.hidden} onChange={(event) => setProfile({ ...profile, hidden: event.currentTarget.checked })} />
@@ -123,6 +124,9 @@ export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close:
               </button>
             </>
           )}
+          <button type="button" class="plain danger-words" onClick={() => open("delete")}>
+            {text.profile.delete}
+          </button>
         </div>
       )}
     </Dialog>

@@ -12,7 +12,7 @@ import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useApp, useBusy, useCopy, useStore } from "../shared/hooks.ts";
 import { Copy } from "../shared/icons.tsx";
 import { saveFile } from "../shared/save-file.ts";
-import { useShareOrigin } from "../shared/share-origin.ts";
+import { useShareOrigin } from "../shared/links.ts";
 import { isOwnGuest, withCookies } from "./guest.ts";
 
 /** statusKey names the stored status of the user's link: "saved", "unsaved", or none. The browser never stores the link itself. */

@@ -1,24 +1,24 @@
 import type { JSX } from "preact";
-import { linkOf } from "../../client/core/place.ts";
 import type { View } from "../../client/core/view.ts";
+import { loadInvitation } from "../../client/room/invitations.ts";
 import { useApp } from "./hooks.ts";
 import { text } from "../../text/text.ts";
 import { Calendar } from "./icons.tsx";
 import { saveFile } from "./save-file.ts";
-import { useShareOrigin } from "./share-origin.ts";
+import { useRoomLink } from "./links.ts";
 
 /** The fields of a scheduled room that a calendar needs. A room's view and its summary both have them. */
-type Coming = Pick<View, "id" | "title" | "description" | "startsAt" | "repeat" | "series"> & { seq?: number };
+type Coming = Pick<View, "id" | "title" | "description" | "startsAt" | "repeat" | "series" | "origin"> & { seq?: number };
 
 /** CalendarLink downloads a calendar file for a room, or for its whole series. */
 export function CalendarLink({ room }: { room: Coming }): JSX.Element | null {
-  const origin = useShareOrigin();
+  const linkTo = useRoomLink(room);
   const app = useApp();
   const { startsAt } = room;
   if (!startsAt || Number.isNaN(Date.parse(startsAt))) return null;
   const save = async () => {
     const { calendarOf } = await import("../../client/core/calendar.ts");
-    const file = calendarOf({ description: "", seq: 0, ...room, startsAt, url: linkOf(origin, room.id) }, app.clock.now);
+    const file = calendarOf({ description: "", seq: 0, ...room, startsAt, url: linkTo({ key: loadInvitation(room.id) || loadInvitation(room.series ?? "") }) }, app.clock.now);
     saveFile(`rotunda-${room.id}.ics`, new Blob([file], { type: "text/calendar;charset=utf-8" }));
   };
   return (

@@ -2,6 +2,7 @@ import type { ComponentChildren, JSX } from "preact";
 import { createContext, createPortal } from "preact";
 import { useContext, useEffect, useId, useRef, useState } from "preact/hooks";
 import { text } from "../../text/text.ts";
+import { useBack } from "./hooks.ts";
 import { Back, Cross } from "./icons.tsx";
 import { Notes } from "./notes.tsx";
 import { OwnMicrophone } from "./own-microphone.tsx";
@@ -43,8 +44,8 @@ interface Props {
 }
 
 /**
- * Dialog is the browser's own modal dialog: it holds the focus, gives it back, and closes on Escape; a tap beside it closes
- * it too.
+ * Dialog is the browser's own modal dialog: it holds the focus, gives it back, and closes on Escape. A tap beside it and the
+ * Back button close it too.
  */
 export function Dialog({ title, close, children }: Props): JSX.Element {
   const back = useContext(GoBack);
@@ -52,6 +53,7 @@ export function Dialog({ title, close, children }: Props): JSX.Element {
   const here = useRef(true);
   const id = useId();
   const [footer, setFooter] = useState<HTMLElement | null>(null);
+  useBack(close);
   useEffect(() => avoidKeyboard(element.current!), []);
   useEffect(() => {
     const dialog = element.current;

@@ -14,7 +14,7 @@ import { text } from "../../text/text.ts";
 import { Dialog } from "./dialog.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
 import { Plus } from "./icons.tsx";
-import { useShareOrigin } from "./share-origin.ts";
+import { useShareOrigin } from "./links.ts";
 
 /** useNotifications finds out in advance whether notifications are possible, because a tap must request permission without delay. */
 function useNotifications(): Notifications {

@@ -37,6 +37,14 @@ export function useBusy(): [busy: boolean, run: (work: () => Promise<unknown>) =
   return [busy, run];
 }
 
+/** useBack makes the browser's Back button call handler instead of leaving the screen, unless handler is false. */
+export function useBack(handler: (() => void) | false): void {
+  const { back } = useApp();
+  const latest = useRef(handler);
+  latest.current = handler;
+  useEffect(() => (handler ? back.intercept(() => latest.current && latest.current()) : undefined), [!handler]);
+}
+
 /** useTitle names the page, which is what a screen reader says on arrival. */
 export function useTitle(title: string): void {
   useEffect(() => {

@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { text } from "../../text/text.ts";
 import { useApp, useStore } from "./hooks.ts";
 
@@ -12,12 +12,13 @@ export const nameMax = 60;
  */
 export function NameField({ value, change, slim = false }: { value: string; change: (name: string) => void; slim?: boolean }): JSX.Element {
   const app = useApp();
-  const { identity, door } = useStore(app.state);
-  if (identity && !app.unnamed) {
+  const { identity, door, renaming } = useStore(app.state);
+  useEffect(() => () => app.state.set({ renaming: false }), []);
+  if (identity && !app.unnamed && !renaming) {
     return (
       <p class="as-whom">
         {text.name.as({ name: identity.name })}
-        <button type="button" class="link" onClick={() => app.forget()}>
+        <button type="button" class="link" onClick={() => app.state.set({ renaming: true })}>
           {text.name.change}
         </button>
       </p>

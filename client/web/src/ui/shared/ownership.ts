@@ -11,3 +11,6 @@ export function lastingRole({ role, shown }: Session): Role {
 
 /** invites reports whether the user manages the invitations of a private room. Only its host and co-hosts receive its admission. */
 export const invites = (view: View): boolean => view.admission !== undefined;
+
+/** admits reports whether the user can change who finds and enters an ended room. */
+export const admits = (session: Session, view: View): boolean => invites(view) || (ownerOf(view) === session.me && !view.cancelled);

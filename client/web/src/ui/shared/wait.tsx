@@ -10,8 +10,7 @@ export function Wait({ view, place }: { view: Pick<View, "queue" | "rotation">; 
   const now = useNow(10_000);
   const seconds = expectedWait(view, place, now);
   if (seconds === undefined) return null;
-  const step = seconds > 300 && !view.rotation && !view.queue?.nextAt ? 5 : 1; // only timed turns predict a long wait to the minute
-  return <> {text.room.wait({ n: Math.max(1, Math.ceil(seconds / 60 / step) * step) })}</>;
+  return <> {text.room.wait({ n: Math.max(1, Math.ceil(seconds / 60)) })}</>;
 }
 
 /** Waiting is the busy signal: how many wait for the stage, and how long the last of them may have to. */

@@ -1,0 +1,1 @@
+import"./chunk-CGSIM7MQ.js";

@@ -1,1 +1,0 @@
-import"./chunk-RINY3WI4.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-TGRW5PW5.js";import"./chunk-PO2VYICQ.js";import"./chunk-UY4GXPLB.js";import"./chunk-MS5SKYAD.js";import"./chunk-UTBQ3OEB.js";import"./chunk-JH64JF6H.js";import"./chunk-UK4RRU7L.js";import"./chunk-X473KFJU.js";import"./chunk-IPLRDHLK.js";import"./chunk-H4HIF7UY.js";import"./chunk-RINY3WI4.js";export{a as ProfileSheet};

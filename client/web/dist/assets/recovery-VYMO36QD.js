@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d,p as e}from"./chunk-PO2VYICQ.js";import"./chunk-JH64JF6H.js";import"./chunk-H4HIF7UY.js";import"./chunk-RINY3WI4.js";export{c as RecoveryOffer,d as RecoverySheet,e as ReplacedLink,b as hasSavedLink,a as markUnsaved};

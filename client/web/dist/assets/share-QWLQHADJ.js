@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-UY4GXPLB.js";import"./chunk-MS5SKYAD.js";import"./chunk-UTBQ3OEB.js";import"./chunk-JH64JF6H.js";import"./chunk-RINY3WI4.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};

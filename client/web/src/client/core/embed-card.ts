@@ -1,0 +1,77 @@
+// What the embedded player shows of its room, and the node that it uses (see src/embed.ts).
+import type { Fetch } from "./api.ts";
+import { Api } from "./api.ts";
+import { placeOf } from "./place.ts";
+import { Route } from "./route.ts";
+
+/** Card is the part of the player that changes with the room (node/webserver/embedding). state is "" if the room is unavailable. */
+export interface Card {
+  state: "" | "scheduled" | "live" | "ended";
+  title: string;
+  status: string;
+  link: string;
+  locked: boolean;
+  playable: boolean;
+  series: boolean;
+}
+
+/** How long a node may take to send the card, and how many nodes one attempt tries. */
+const timeoutMs = 4_000;
+const triesMax = 4;
+
+/** CardSource fetches a player's card. It starts at the node in the player's URL, and moves to another core node when that one fails. */
+export class CardSource {
+  /** api calls the current node. */
+  readonly api: Api;
+  readonly #route: Route;
+  readonly #room: string;
+  readonly #path: string;
+  readonly #fetch: Fetch;
+  #learnedAt = ""; // the node that last listed the others
+
+  constructor(href: string, room: string, send: Fetch = (url, init) => fetch(url, init)) {
+    const { origin, pathname, search } = new URL(href); // in a sandbox, location.origin is "null"
+    const { pin, invitation, token } = placeOf(href);
+    this.#route = new Route(origin, pin);
+    this.#room = room;
+    this.#path = pathname + search;
+    this.#fetch = send;
+    this.api = new Api({ base: () => this.base, key: () => invitation, token: () => token ?? undefined, fetch: send });
+  }
+
+  get base(): string {
+    return this.#route.base;
+  }
+
+  /** learn asks the current node for the others, unless it has already answered. Edges are left out, because the URL may have a token. */
+  async learn(): Promise<void> {
+    const { base } = this;
+    if (base === this.#learnedAt) return;
+    const nodes = await this.api.edges(this.#room).catch(() => null);
+    if (!nodes) return;
+    this.#learnedAt = base;
+    this.#route.learn([...nodes.filter(({ edge }) => !edge).map(({ url }) => url), this.#route.own]);
+  }
+
+  /** card returns the current card, or undefined if no node has sent it. */
+  async card(): Promise<Card | undefined> {
+    for (let tries = Math.min(triesMax, 1 + this.#route.others.length); tries > 0; tries--) {
+      const { base } = this;
+      try {
+        const response = await this.#fetch(base + this.#path, { headers: { Accept: "application/json" }, signal: AbortSignal.timeout(timeoutMs) });
+        if (response.status === 429) return undefined;
+        if (response.status < 500) return (await response.json()) as Card;
+      } catch {
+        // The node is unreachable, or a proxy has responded in its place.
+      }
+      this.#route.failed(base, true);
+    }
+    return undefined;
+  }
+}
+
+export const localTime = (time: string): string => new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" });
+
+/** inLocalTime converts the time in a card's status, which the node writes in UTC. */
+export const inLocalTime = (status: string): string =>
+  status.replace(/(\d{4}-\d\d-\d\d) (\d\d:\d\d) UTC/, (_, day: string, time: string) => localTime(`${day}T${time}Z`));
