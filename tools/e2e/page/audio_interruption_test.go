@@ -17,6 +17,7 @@ const exposeTrackScript = `(() => {
 // TestPageAudioInterruptions covers a saved microphone that is missing, and a microphone whose battery runs out. The page explains each event,
 // and other users see a muted microphone instead of a silent one.
 func TestPageAudioInterruptions(t *testing.T) {
+	expect(t, "401")
 	mesh := sharedNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	ada.first(exposeTrackScript)

@@ -23,6 +23,7 @@ func inQueue(name, marks string) string {
 
 // A host on a phone stops a hostile caller and reports him. The operator hears the evidence and bans him from the service.
 func TestBadEvening(t *testing.T) {
+	expect(t, "403")
 	t.Setenv("ROTUNDA_REPORTS_AUDIO", "true")
 	t.Setenv("ROTUNDA_BRANDING_CONTACT", "appeals@example.org")
 	mesh := e2e.StartNode(t)

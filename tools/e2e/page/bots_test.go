@@ -92,7 +92,7 @@ func TestBotsAreMarked(t *testing.T) {
 	ada.picture("bots-sheet")
 	ada.press("Remove from room")
 	ada.tick("Ban from this room")
-	ada.press("Yes, remove Scribe")
+	ada.press("Yes, ban Scribe")
 	everyoneSees("a bot was banned", "Note taker")
 
 	visitor.open(mesh.URLs[1] + "/embed/" + room)

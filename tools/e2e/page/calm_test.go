@@ -44,6 +44,7 @@ const (
 // TestCalmPage visits the screens of a listener, a caller and a host on a phone, in an empty and in a busy room. calm.js has the checks.
 // Without ROTUNDA_THOROUGH, it uses one size and language, and opens the sheets only in the busy room.
 func TestCalmPage(t *testing.T) {
+	expect(t, "403", "404")
 	t.Setenv("ROTUNDA_REPORTS_AUDIO", "true")
 	t.Setenv("ROTUNDA_CAPTIONS_COMMAND", "tail -c 0") // enables the setting; no one speaks while it is on
 	t.Setenv("ROTUNDA_CAPTIONS_LANGUAGE", "en")

@@ -27,8 +27,8 @@ func TestWaitingInLine(t *testing.T) {
 	bob.sees("You are number 1 in line")
 	bob.picture("in-line")
 	const offers = `performance.getEntriesByType("resource").filter((r) => r.name.includes("/whep"))`
-	bob.until("has asked twice more", offers+`.filter((r) => r.name.includes("sent-on")).length >= 3`, e2e.Patience)
-	bob.until("has asked a few nodes, and then only one", offers+`.length < 10 && new Set(`+offers+`.slice(-3).map((r) => r.name)).size === 1`, e2e.Patience)
+	bob.until("has asked twice more", offers+`.length >= 4`, e2e.Patience)
+	bob.until("has asked a few nodes, and then only one", offers+`.length < 10 && new Set(`+offers+`.slice(-3).map((r) => new URL(r.name).origin)).size === 1`, e2e.Patience)
 	for _, player := range players {
 		if err := player.Close(t.Context()); err != nil {
 			t.Fatal(err)

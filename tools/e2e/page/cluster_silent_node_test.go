@@ -35,12 +35,14 @@ var faults = []struct {
 
 // TestAListenersNodeFallsSilent: the node of somebody who listens is killed, or stands still and says nothing at all. They hear on
 // at another one; how long they heard nothing is measured from what they play. The room is locked, which is not meant for them.
-func TestAListenersNodeFallsSilent(t *testing.T) {
+func TestAListenersNodeFallsSilent(t *testing.T) { inEachKindOfRoom(t, aListenersNodeFallsSilent) }
+
+func aListenersNodeFallsSilent(t *testing.T, visibility string) {
 	for _, f := range faults {
 		var gaps []time.Duration
 		for n := range *silentTrials {
 			t.Run(fmt.Sprintf("%s/%d", f.name, n), func(t *testing.T) {
-				gap := pageFallsSilent(t, f.do)
+				gap := pageFallsSilent(t, visibility, f.do)
 				checkSpeed(t, "page_"+f.name+"_silence", gap, silentMax)
 				gaps = append(gaps, gap)
 			})
@@ -65,9 +67,15 @@ func roomWithTone(t *testing.T, m *e2e.Mesh, title string) (ada *e2e.Caller, roo
 	t.Helper()
 	ada = e2e.NewCaller(t, m.URLs[0], "Ada")
 	room = ada.Room(title)
-	e2e.Terminal(t, "speak", m.URLs[0]+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "10m")
-	e2e.Until(t, "Ada is unmuted", func() bool { p, _ := ada.Member(room, ada.User); return p.Live && !p.Muted })
+	holdTone(t, ada, room)
 	return ada, room
+}
+
+// holdTone makes a room's host send a tone.
+func holdTone(t *testing.T, ada *e2e.Caller, room string) {
+	t.Helper()
+	e2e.Terminal(t, "speak", ada.URL+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "10m")
+	e2e.Until(t, "Ada is unmuted", func() bool { p, _ := ada.Member(room, ada.User); return p.Live && !p.Muted })
 }
 
 // lockedIn locks the room while somebody listens at the third node, and waits for a second of what they hear: they know by then.
@@ -98,11 +106,14 @@ const flown = `(from, before) => {
 		answered: (posted?.responseEnd ?? since) - since, heard: Math.min(...heard), silent: longest };
 }`
 
-func pageFallsSilent(t *testing.T, fault func(*testing.T, *e2e.Mesh, int)) time.Duration {
-	mesh, ada, room := spoken(t, "A page")
+func pageFallsSilent(t *testing.T, visibility string, fault func(*testing.T, *e2e.Mesh, int)) time.Duration {
+	mesh := e2e.StartMesh(t)
+	ada := e2e.NewCaller(t, mesh.URLs[0], "Ada")
+	room, key := newRoom(ada, "A page", visibility)
+	holdTone(t, ada, room)
+	e2e.Until(t, "the room has a standby", func() bool { _, standby := ada.Placed(room); return standby != "" })
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
-	free := bob.openAndStay(mesh.URLs[2]+"/?raw", mesh)
-	bob.press("A page")
+	free := bob.openAndStay(mesh.URLs[2]+"/r/"+room+"?raw"+key, mesh)
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.until("hears", phase("live"), e2e.Patience)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/room"
 	"rotunda/internal/dependency"
 	"rotunda/node/feature/operator/overview"
 	"rotunda/node/feature/recording"
@@ -118,6 +119,7 @@ func withGeneratedData(t *testing.T, node string) string {
 	mux.Handle("/", httputil.NewSingleHostReverseProxy(target))
 	for path, body := range map[string]any{
 		"/mesh": largeMesh(now), "/rooms/keynote/trace": largeTrace(),
+		"/rooms/keynote/stats": map[string]any{"state": "live", "peak": 48_000, "inLine": 0, "attended": 0, "spoke": 0, "reacted": 0, "waits": room.Waits{}},
 		"/webhooks": map[string][]webhook.Status{"webhooks": {
 			{ID: "a", URL: "https://hooks.example.org/rotunda", State: "ok"},
 			{ID: "b", URL: "https://crm.example.org/events", State: "failing", Waiting: 14, Since: new(now.Add(-time.Hour)), Reason: "HTTP status 401: check that both sides have the same secret"},
@@ -171,6 +173,7 @@ func TestPageConsoleWithSixtyNodes(t *testing.T) {
 
 // TestConsoleReportScreens checks the report queue and the list of bans, and answers a report without a ban.
 func TestConsoleReportScreens(t *testing.T) {
+	expect(t, "422")
 	mesh := e2e.StartNode(t)
 	node, operator := mesh.URLs[0], e2e.ConsoleOperator(t, mesh)
 	ada, cyd := e2e.NewCaller(t, node, "Ada Lovelace"), e2e.NewCaller(t, node, "Zoë Ångström-Fernández")

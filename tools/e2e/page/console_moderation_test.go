@@ -75,6 +75,7 @@ func (p *page) shootWholePage(name string, width, height int) {
 // TestConsoleModeration follows a report from a listener's page to the console on another node. The operator bans the reported
 // user, who is removed from the room, and the reporter sees the answer. The operator then lifts the ban.
 func TestConsoleModeration(t *testing.T) {
+	expect(t, "403")
 	const note = `<b>Buy now</b><img src=x onerror="document.title='broken'">`
 	mesh := e2e.StartMesh(t)
 	host := e2e.NewCaller(t, mesh.URLs[0], "Ada")

@@ -94,7 +94,7 @@ func TestConsoleNodes(t *testing.T) {
 	olga.sees("The data on this page is")
 	olga.checkConsole("unreachable")
 	olga.press("Continue on eu-west-1")
-	olga.sees("Live · eu-west-1")
+	olga.holds(fmt.Sprintf(`location.origin === %q`, mesh.URLs[1]))
 	olga.sees("From the speakers to the home")
 	olga.press("Mesh")
 	olga.sees("2 of 3")
@@ -123,6 +123,7 @@ func TestConsoleNodes(t *testing.T) {
 
 // TestConsoleSignIn checks each way to sign in, and each reason why a token is refused.
 func TestConsoleSignIn(t *testing.T) {
+	expect(t, "401", "403")
 	issuer := oidctest.New(t, "RS256")
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte(oidctest.ClientSecret), 0o600); err != nil {

@@ -96,13 +96,13 @@ func TestPageHostsEvening(t *testing.T) {
 
 	ada.press("Start room")
 	e2e.NewCaller(t, node, "Cyd").Call("POST", path+"/questions", `{"text":"And the sun?"}`, http.StatusCreated, nil)
-	bob.sees("2 · Write a question")
+	bob.sees("Write a question (2)")
 	ada.press("More")
 	ada.keepsFocus("Start recording", `[aria-label=More]`)
 	ada.press("Questions")
 	ada.clickOn(inQuestion("the sun", "Show to everyone"))
 	ada.clickOn(inQuestion("two tides", "Finish current and show this"))
-	bob.sees("1 · Write a question")
+	bob.sees("Write a question (1)")
 	ada.pressInDialog("Start a poll")
 	ada.keepsFocus("Start this poll", ".chip.questions")
 	bob.sees("Results appear when it closes")
@@ -127,6 +127,6 @@ func TestPageHostsEvening(t *testing.T) {
 	ada.until("has no list of listeners", `document.querySelector(".crowd") === null`, e2e.Patience)
 
 	ada.keepsFocus("End room", "dialog, dialog *")
-	ada.sees("Only you can then play the recording.")
+	ada.sees("Anyone with the link can then play the recording.") // the room has never been public
 	ada.keepsFocus("End for everyone", "main h1")
 }

@@ -27,6 +27,7 @@ const simulatePush = `(() => {
 
 // TestFollowAndRemind follows a host and asks for reminders in each state that a browser or a mesh can be in.
 func TestFollowAndRemind(t *testing.T) {
+	expect(t, "403")
 	service := startPushService(t)
 	mesh := e2e.StartNode(t)
 	node := mesh.URLs[0]

@@ -27,6 +27,11 @@ type page struct {
 	ctx  context.Context
 	said *e2e.Lines // the console
 
+	clicked struct {
+		at   point
+		time time.Time
+	} // the last click
+
 	scale  float64    // at which the page is painted
 	errors *e2e.Lines // of the console: what the page asked for and did not get, and what it complained of
 }
@@ -73,6 +78,7 @@ func openBrowser(t *testing.T, who, microphone string, more ...chromedp.ExecAllo
 	})
 	p.first(translatorScript)
 	p.first(logNotes)
+	p.first(watchUnexplained)
 	p.show(phone, "light")
 	return p
 }
@@ -139,7 +145,7 @@ func (p *page) first(script string) {
 	}
 }
 
-// readConsole keeps what the page says, and fails the test when the page throws or its own policy stops it. The channel is
+// readConsole keeps what the page says, and fails the test when the page throws, its own policy stops it, or guard objects. The channel is
 // closed when the page is.
 func (p *page) readConsole() (silent <-chan struct{}) {
 	messages := chromedp.Console(p.ctx)
@@ -154,6 +160,7 @@ func (p *page) readConsole() (silent <-chan struct{}) {
 			if m.Type == chromedp.ConsoleError {
 				_, _ = fmt.Fprintln(p.errors, m, m.URL)
 			}
+			p.guard(m.String(), m.URL)
 			if m.IsException() || strings.Contains(m.String(), "Content Security Policy") {
 				p.t.Errorf("%s's page broke: %s", p.who, m)
 			}

@@ -3,6 +3,7 @@ package page
 import (
 	"context"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/chromedp/chromedp"
@@ -44,6 +45,9 @@ const reveal = `(e => {
 	return e?.getClientRects().length > 0 && (e.scrollIntoViewIfNeeded(), true);
 })`
 
+// The time and distance within which the page ignores a second tap on another control.
+const secondTap, secondTapPx = 600 * time.Millisecond, 30
+
 // click clicks the control that matches an XPath with the mouse. If the page moves or re-renders the control just
 // before the click, click retries, as a user would.
 func (p *page) click(xpath, name string) {
@@ -53,6 +57,9 @@ func (p *page) click(xpath, name string) {
 	for began := time.Now(); time.Since(began) < e2e.Patience; {
 		p.until(fmt.Sprintf("can press %q", name), reveal+`(`+found+`)`, e2e.Patience)
 		at = p.stablePosition(found)
+		if math.Hypot(at.X-p.clicked.at.X, at.Y-p.clicked.at.Y) < 2*secondTapPx {
+			time.Sleep(time.Until(p.clicked.time.Add(secondTap))) // the page would take this click for a repetition of the last one
+		}
 		x, y := at.X*p.scale, at.Y*p.scale
 		if err := chromedp.Do(p.ctx, chromedp.MouseEvent(chromedp.MouseMoved, x, y)); err != nil {
 			p.t.Fatalf("%s: move the mouse to %q: %v", p.who, name, err)
@@ -63,6 +70,7 @@ func (p *page) click(xpath, name string) {
 		if err := chromedp.Do(p.ctx, chromedp.MouseClickXY(x, y)); err != nil {
 			p.t.Fatalf("%s: press %q: %v", p.who, name, err)
 		}
+		p.clicked.at, p.clicked.time = at, time.Now()
 		if landed, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`window.testLanded !== false`)); err != nil || landed { // a link may have left the page
 			return
 		}

@@ -34,6 +34,7 @@ func (p *page) storedGuest(url string) *e2e.Caller {
 
 // A guest returns with an expired token and with cleared storage, and then moves to another device.
 func TestPageGuestIdentity(t *testing.T) {
+	expect(t, "401", "403", "404")
 	url := sharedNode(t).URLs[0]
 	ada, phone := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	ada.opensRoom(url, "First")
@@ -109,6 +110,7 @@ func TestPageGuestIdentity(t *testing.T) {
 
 // A listener goes from a room to its host's page and keeps hearing the room.
 func TestPageHostProfile(t *testing.T) {
+	expect(t, "404")
 	url := sharedNode(t).URLs[0]
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	link := ada.opensRoom(url, "An evening with old radios")

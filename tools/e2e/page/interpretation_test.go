@@ -27,6 +27,7 @@ type interpretedRoom struct {
 
 // TestPageInterpretation follows a channel from its setup to its replay.
 func TestPageInterpretation(t *testing.T) {
+	expect(t, "422")
 	browser := func(name string, v voice) *layoutChecker {
 		return &layoutChecker{page: openBrowser(t, name, v.record(t))}
 	}
@@ -234,7 +235,7 @@ func (r *interpretedRoom) useOtherPlayers() {
 func (r *interpretedRoom) embedIs(state string) func() bool {
 	return func() bool {
 		_, body := (&e2e.Caller{T: r.t, URL: r.url("embed")}).Ask("GET", "", "", "")
-		return bytes.Contains(body, []byte(`data-state="`+state+`"`))
+		return bytes.Contains(body, []byte(`&#34;state&#34;:&#34;`+state+`&#34;`))
 	}
 }
 

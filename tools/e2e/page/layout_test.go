@@ -31,6 +31,7 @@ var layoutFonts = []fontSetting{{"DejaVu Sans", 100}, {"Noto Sans", 200}, {"Noto
 // bar's buttons do not move and that the first row of the stage is unobstructed. It does so in every language, with narrow and wide
 // fonts, at small and large sizes.
 func TestPageLayout(t *testing.T) {
+	expect(t, "404")
 	for _, l := range layoutFonts {
 		if err := exec.Command("fc-list", "-q", ":family="+l.font).Run(); err != nil {
 			t.Fatalf("the font %s is not installed: `make packages` installs it (%v)", l.font, err)

@@ -91,6 +91,7 @@ func TestAHostSpeaksOnOneNodeAndIsHeardOnAnother(t *testing.T) {
 
 // TestPageModeration is what a host does to somebody on stage, and what that person sees.
 func TestPageModeration(t *testing.T) {
+	expect(t, "403")
 	mesh := sharedNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
@@ -106,15 +107,14 @@ func TestPageModeration(t *testing.T) {
 	bob.press("Lower hand")
 	ada.until("has no card of requests", `!document.querySelector(".queue")`, e2e.Patience)
 	bob.press("Ask to speak")
-	ada.seesHands(1) // nobody has had an answer yet: how long it takes is not known
+	ada.seesHands(1)
 	ada.press("Decline Bob")
 	bob.sees("Your request to speak was declined.")
 	bob.press("Ask to speak")
-	ada.sees("Estimated wait: 1 minute.") // by how long the last answer took
-	bob.sees("You are next. Estimated wait: 1 minute.")
+	bob.sees("You are next.")
 	cyd := openBrowser(t, "Cyd", bobsVoice.record(t)) // looks into the lobby
 	cyd.open(mesh.URLs[0])
-	cyd.sees("1 waiting to speak. Estimated wait: 1 minute.")
+	cyd.sees("1 waiting to speak.")
 	ada.press("Other actions")
 	ada.press("Turn off requests")
 	cyd.open(bob.location())
@@ -144,8 +144,8 @@ func TestPageModeration(t *testing.T) {
 	ada.press("Bob, Speaker")
 	ada.press("Remove from room")
 	ada.tick("Ban from this room")
-	ada.sees("Guests can rejoin under another name.")
-	ada.press("Yes, remove Bob")
+	ada.sees("A guest can return from another browser")
+	ada.press("Yes, ban Bob")
 	bob.sees("You cannot rejoin this room")
 	ada.hearsNothing()
 	bob.hearsNothing()

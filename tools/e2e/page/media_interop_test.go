@@ -31,6 +31,7 @@ const (
 
 // Other people's stacks and players take a room as it is.
 func TestPageThirdPartyPlayers(t *testing.T) {
+	expect(t, "428")
 	folder := filepath.Join(e2e.Root(t), "tools", "interop")
 	if _, err := os.Stat(filepath.Join(folder, "node_modules", ".package-lock.json")); err != nil {
 		t.Fatalf("the packages of tools/interop are not there: `make interop` installs them (%v)", err)

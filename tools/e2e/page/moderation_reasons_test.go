@@ -42,6 +42,7 @@ func (p *page) unbroken() {
 // TestPageModerationReasons: whoever is turned down, muted, warned, removed or banned reads why, in the host's own words and as words; nobody
 // else in the room does.
 func TestPageModerationReasons(t *testing.T) {
+	expect(t, "403")
 	mesh := sharedNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
@@ -88,7 +89,7 @@ func TestPageModerationReasons(t *testing.T) {
 		if ban {
 			ada.tick("Ban from this room")
 		}
-		ada.press("Yes, remove Bob")
+		ada.press(map[bool]string{false: "Yes, remove Bob", true: "Yes, ban Bob"}[ban])
 	}
 	ada.choosesBob()
 	remove(`Third time. "><script>document.title='broken'</script>`, false)

@@ -70,11 +70,8 @@ func TestPageModes(t *testing.T) {
 	e2e.Terminal(t, "listen", mesh.URLs[0]+"/r/"+room, "--token", cyd.Token, "--duration", "10m") // who is not there keeps no place in the queue
 	cyd.Call("POST", "/v1/rooms/"+room+"/requests", "{}", http.StatusOK, nil)
 	ada.seesHands(1)
-	for p, words := range map[*page]string{ada: "", bob: "1 waiting to speak."} {
-		if n := p.waits(words); n < 1 || n > 10 {
-			t.Errorf("%s sees a wait of %d minutes, want what Bob's took, or as long as Cyd waits already", p.who, n)
-		}
-	}
+	bob.sees("1 waiting to speak.")
+	bob.doesNotSee("Estimated wait")
 
 	// Everybody gets a turn: Cyd has one at once, only one microphone is open, and waiting is turns of the length that was set.
 	ada.becomes("rotation", "everyone")
@@ -85,7 +82,7 @@ func TestPageModes(t *testing.T) {
 	ada.press("Next turn") // nobody else waits, and what that turn took says nothing of those of another length
 	ada.menu("Turns")
 	ada.choose("Turn length", "600")
-	ada.press("Start turns")
+	ada.pressInDialog("Save")
 	for _, p := range []*page{ada, bob} {
 		p.sees("The next person to ask gets a turn.")
 	}

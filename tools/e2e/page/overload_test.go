@@ -11,7 +11,7 @@ import (
 	"rotunda/tools/e2e"
 )
 
-// A host on a node without CPU time sees that the node is overloaded. The console shows the joins that a full node has refused.
+// A host on a node without CPU time sees that the node is overloaded. The console shows the listeners who wait at a full node.
 func TestOverloadedNodeIsNamed(t *testing.T) {
 	t.Setenv("ROTUNDA_LIMITS_LISTENERS", "1")
 	mesh := e2e.StartNode(t)
@@ -31,9 +31,8 @@ func TestOverloadedNodeIsNamed(t *testing.T) {
 	}
 	olga := openConsole(t, mesh.URLs[0], e2e.ConsoleOperator(t, mesh))
 	olga.sees("Successful joins")
-	olga.sees("In the last hour")
-	olga.sees("joins failed")
-	olga.checkConsole("failed-joins")
+	olga.sees("3 listeners wait for a place")
+	olga.checkConsole("full-node")
 }
 
 // starve lets the first node run for only a sixth of the time, until end is called.

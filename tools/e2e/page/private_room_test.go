@@ -13,6 +13,7 @@ import (
 // TestPagePrivateRoom opens a private room in the page. Users without the invitation link cannot find the room. Users with
 // the link can listen, and revoking the link disconnects them.
 func TestPagePrivateRoom(t *testing.T) {
+	expect(t, "404")
 	mesh := sharedNode(t)
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	ada.open(mesh.URLs[0] + "/?raw")

@@ -26,6 +26,7 @@ var clientScenarios string
 
 // TestPagePublicClient runs the scenarios in client.js on a page of another origin.
 func TestPagePublicClient(t *testing.T) {
+	expect(t, "409")
 	mesh := sharedNode(t)
 	room := e2e.NewCaller(t, mesh.URLs[0], "Ada").Room("Tides")
 	site := http.NewServeMux()

@@ -20,6 +20,7 @@ func inQuestion(text, button string) string {
 // Bob writes a question, Ada approves and shows it, invites him and marks it as answered. She runs a poll, and the replay has the
 // question as a chapter and the poll at its moment. Cyd never opens the panel.
 func TestPageQuestionsAndPolls(t *testing.T) {
+	expect(t, "429")
 	const question = `<img src=x onerror=alert(1)> Why are there two tides a day?`
 	node := sharedNode(t).URLs[0]
 	host := e2e.NewCaller(t, node, "Ada")
@@ -53,7 +54,7 @@ func TestPageQuestionsAndPolls(t *testing.T) {
 		e2e.NewCaller(t, node, []string{"Dan", "ليلى"}[i%2]).Call("POST", path+"/questions", fmt.Sprintf(`{"text":"%s (%d)"}`, text, i), http.StatusCreated, nil)
 	}
 
-	ada.press("25 · Questions")
+	ada.press("Questions (25)")
 	ada.sees("Name hidden")
 	ada.screen("questions-host")
 	ada.sweep("the host's questions")
@@ -66,7 +67,7 @@ func TestPageQuestionsAndPolls(t *testing.T) {
 	bob.screen("questions-listener")
 	bob.sweep("a listener's questions")
 	bob.closes()
-	cyd.sees("3 · Write a question")
+	cyd.sees("Write a question (3)")
 	cyd.run(questionCode + ` === ""`)
 
 	ada.pressInDialog("Unanswered")
@@ -83,7 +84,7 @@ func TestPageQuestionsAndPolls(t *testing.T) {
 	cyd.screen("spotlight-listener")
 	cyd.check("the current question and poll")
 	cyd.press("West")
-	cyd.until("sees the poll collapse", `!document.querySelector("details.spotlight-card").open`, e2e.Patience)
+	cyd.sees("100%")
 	cyd.sees("Your vote: West")
 	ada.sees("1 vote")
 	cyd.run(questionCode + ` === "spotlight" && !performance.getEntriesByType("resource").some((e) => e.name.includes("/questions"))`)

@@ -16,6 +16,7 @@ import (
 // TestPageReactExample installs the client from a node into a copy of examples/react. It lints, type-checks and builds the
 // app, tests the hooks, and runs the app under StrictMode with Chromium and Firefox each as the host and as a listener.
 func TestPageReactExample(t *testing.T) {
+	expect(t, "404")
 	mesh := sharedNode(t)
 	ada := e2e.NewCaller(t, mesh.URLs[0], "Ada")
 	first, second := mesh.URLs[0]+"/r/"+ada.Room("First"), mesh.URLs[0]+"/r/"+ada.Room("Second")

@@ -34,6 +34,7 @@ func (p *page) copiesRecoveryLink() string {
 
 // A host saves a recovery link, returns in an empty browser, and signs out of all devices without losing her rooms.
 func TestPageRecoveryLink(t *testing.T) {
+	expect(t, "401", "403")
 	url := sharedNode(t).URLs[0]
 	ada, empty := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Empty", bobsVoice.record(t))
 	room := ada.opensRoom(url, "Short waves")

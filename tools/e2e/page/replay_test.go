@@ -35,6 +35,7 @@ type replayIndex struct {
 // A stranger finds a published replay in the lobby, plays it and follows its host. The host finds it under "Your rooms",
 // trims, cuts and renames it, edits its chapters, and finally deletes it.
 func TestPageReplay(t *testing.T) {
+	expect(t, "404")
 	mesh := sharedNode(t)
 	ada := e2e.NewCaller(t, mesh.URLs[0], "Ada")
 	l := &layoutChecker{page: openBrowser(t, "Eve", adasVoice.record(t))}

@@ -27,6 +27,7 @@ import (
 // its link, going live under the same address, a question with its subject, loudness and loudspeaker of one's own, the lock screen, the
 // wake lock, reactions in the air, muting all, talk time, newcomers.
 func TestPageScheduledRoom(t *testing.T) {
+	expect(t, "403")
 	mesh := sharedNode(t)
 	ada, bob, cyd := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t)), openBrowser(t, "Cyd", bobsVoice.record(t))
 	for _, p := range []*page{ada, bob, cyd} {

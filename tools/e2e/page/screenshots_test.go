@@ -11,6 +11,7 @@ import (
 // TestPageScreens reaches every main screen and checks that nothing on it is wider than a small phone, and that axe finds nothing. `make screens`
 // keeps pictures for people to look at.
 func TestPageScreens(t *testing.T) {
+	expect(t, "404")
 	mesh := sharedNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))

@@ -11,6 +11,7 @@ import (
 
 // The host of a private series deletes an occurrence, bans a user, moves a room past later ones, and revokes the link on a replay.
 func TestPageSeriesLinks(t *testing.T) {
+	expect(t, "404")
 	mesh := sharedNode(t)
 	const key = "the-invitation-key-of-the-series"
 	url := mesh.URLs[0]

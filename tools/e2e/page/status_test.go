@@ -26,7 +26,7 @@ func TestPageStatusChips(t *testing.T) {
 		l.clickOn(`//form[contains(@class, "join")]//button[@type="submit"]`)
 		l.until("is in the room", phase("live"), e2e.Patience)
 		postCaptions(ada, room, captionLine{ID: name, Lang: "en", Text: "Good evening, and welcome."})
-		l.until("has four chips and captions", `document.querySelectorAll(".chip").length === 4 && document.querySelector(".captions-button") !== null`, e2e.Patience)
+		l.until("has four chips and captions", `document.querySelectorAll(".chip:not(.poll)").length === 4 && document.querySelector(".captions-button") !== null`, e2e.Patience)
 		calm := func(what string) {
 			l.t.Helper()
 			l.until("has the stage in the top quarter "+what, `scrollY === 0 && document.querySelector(".stage").getBoundingClientRect().top <= innerHeight / 4`, e2e.Patience)

@@ -74,6 +74,7 @@ func TestPageMuteIsAlwaysWithinReach(t *testing.T) {
 
 // A new speaker answers the question about the recording before the microphone opens. A replay becomes more public only after a confirmation.
 func TestNothingIsRecordedOrPublishedUnnoticed(t *testing.T) {
+	expect(t, "404")
 	mesh := e2e.StartMesh(t)
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	link := ada.opensRoom(mesh.URLs[0], "Unnoticed")

@@ -1,0 +1,282 @@
+package page
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"rotunda/tools/e2e"
+)
+
+// Page scripts for an open sheet, and for the error below the focused field.
+const (
+	sheetOpen  = `document.querySelector("dialog[open]") !== null`
+	fieldError = `document.activeElement.closest(".field")?.dataset.error`
+)
+
+// enters opens a room's link as the user of c, on a small phone.
+func enters(t *testing.T, c *e2e.Caller, name, room string) *page {
+	t.Helper()
+	p := openBrowser(t, name, adasVoice.record(t))
+	p.show(smallPhone, "light")
+	p.open(c.URL + "/r/" + room + "?raw#token=" + c.Token)
+	return p
+}
+
+// tapsTwice clicks a control, and 300 ms later clicks the same point again.
+func (p *page) tapsTwice(name string) {
+	p.t.Helper()
+	p.press(name)
+	time.Sleep(time.Until(p.clicked.time.Add(300 * time.Millisecond)))
+	if err := chromedp.Do(p.ctx, chromedp.MouseClickXY(p.clicked.at.X*p.scale, p.clicked.at.Y*p.scale)); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// A host's taps act on what the host saw, and wrong input is named beside its field.
+func TestPageHostsControls(t *testing.T) {
+	expect(t, "422")
+	node := sharedNode(t).URLs[0]
+	ada := e2e.NewCaller(t, node, "Ada")
+	room := ada.Room("Tides")
+	path := "/v1/rooms/" + room
+	host := enters(t, ada, "Ada", room)
+	host.press("More")
+	host.sees("End room") // before the host has joined
+	host.run(`(history.back(), true)`)
+	host.holds(`!(` + sheetOpen + `) && location.pathname.startsWith("/r/")`)
+	host.press("Go on stage")
+	host.until("is in the room", phase("live"), e2e.Patience)
+	host.picture("stage-1")
+
+	var callers []*e2e.Caller
+	for _, name := range []string{"Bob", "Cyd", "Dan"} {
+		c := e2e.NewCaller(t, node, name)
+		c.Follow(room)
+		c.Call("POST", path+"/requests", `{}`, http.StatusOK, nil)
+		callers = append(callers, c)
+	}
+	host.seesHands(3)
+	host.doesNotSee("Estimated wait")
+	host.picture("queue")
+	host.tapsTwice("Decline Bob")
+	host.press("Cyd")
+	host.pressInDialog("Cyd")
+	host.seesHands(1)
+	ada.Call("PUT", path+"/participants/"+callers[1].User+"/role", `{"role":"cohost"}`, http.StatusOK, nil)
+	ada.Call("POST", path+"/requests/"+callers[2].User+"/approve", "", http.StatusOK, nil)
+	const wholeBadges = `(all => all.length === 2 && all.every((e) => e.offsetHeight < 24 && e.scrollWidth <= e.clientWidth))([...document.querySelectorAll(".stage .role-badge")])`
+	host.holds(wholeBadges)
+	host.press("React")
+	host.holds(`new Set([...document.querySelectorAll(".reactions button")].map((e) => e.offsetTop)).size === 1`)
+	host.picture("stage-3")
+	host.press("React")
+
+	host.press("Tides")
+	host.fill("Room title", "   ")
+	host.pressInDialog("Save")
+	host.holds(fieldError + ` === "This field cannot be blank."`)
+	host.picture("blank-title")
+	host.fill("Room title", "Storms")
+	host.pressInDialog("Save")
+	host.holds(`document.querySelector("h1").textContent === "Storms"`)
+	host.menu("Pin a link")
+	host.fill("URL", "my blog")
+	host.pressInDialog("Pin a link")
+	host.holds(fieldError + `?.startsWith("Enter a web address") === true`)
+	host.press("Close")
+	ada.Call("PATCH", path, `{"policy":{"questions":"automatic"}}`, http.StatusOK, nil)
+	invited := e2e.NewCaller(t, node, "Eve")
+	ada.Call("POST", path+"/invitations", fmt.Sprintf(`{"user":%q}`, invited.User), http.StatusOK, nil)
+	invited.Call("POST", path+"/invitations/"+invited.User+"/accept", "", http.StatusOK, nil)
+	host.menu("Moderation log")
+	host.sees("turned on questions")
+	host.sees("changed the title to “Storms”")
+	host.doesNotSee("g_")
+	host.picture("moderation-log")
+	host.press("Close")
+	for i := range 6 {
+		stage(e2e.NewCaller(t, node, fmt.Sprint("Speaker ", i)), ada, room)
+	}
+	host.sees("Speaker 5")
+	host.picture("stage-10")
+
+	host.speaksUp()
+	host.run(`(history.back(), true)`)
+	host.sees("Turn off your microphone?")
+	host.picture("back-while-live")
+	host.pressInDialog("Stay")
+	host.press("All rooms")
+	host.pressInDialog("All rooms")
+	host.holds(`location.pathname === "/"`)
+}
+
+// What a participant sees follows the room: polls, links, roles, bans and the end.
+func TestPageFollowsTheRoom(t *testing.T) {
+	expect(t, "403")
+	mesh := sharedNode(t)
+	ada, bob := e2e.NewCaller(t, mesh.URLs[0], "Ada"), e2e.NewCaller(t, mesh.URLs[0], "Bob")
+	room := ada.Room("Tides")
+	path, bobs := "/v1/rooms/"+room, "/v1/rooms/"+room+"/participants/"+bob.User
+	ada.Follow(room)
+	p := enters(t, bob, "Bob", room)
+	p.press("Start listening")
+	p.press("Ask to speak")
+	p.sees("You are next")
+	p.press("Leave")
+	e2e.Until(t, "leaving has lowered the hand", func() bool {
+		var v struct{ Requests map[string]any }
+		ada.Call("GET", path, "", http.StatusOK, &v)
+		return len(v.Requests) == 0
+	})
+	p.press("Start listening")
+
+	ada.Call("POST", path+"/polls", `{"text":"Which sea?","options":["Baltic","Black","Coral","Irish","North","Red"],"live":true}`, http.StatusOK, nil)
+	p.press("Coral")
+	p.sees("100%")
+	p.holds(`(e => e.scrollHeight <= e.clientHeight)(document.querySelector(".spotlight"))`)
+	p.picture("poll-result")
+
+	stage(bob, ada, room)
+	ada.Call("PUT", bobs+"/role", `{"role":"host"}`, http.StatusOK, nil)
+	p.sees("You are the host now")
+	p.picture("new-host")
+	bob.Call("PUT", path+"/participants/"+ada.User+"/role", `{"role":"host"}`, http.StatusOK, nil)
+	p.holds(`!(` + sheetOpen + `)`)
+	ada.Call("PUT", bobs+"/role", `{"role":"speaker"}`, http.StatusOK, nil)
+	p.sees("Your role is now Speaker")
+	p.run(`![...document.querySelectorAll(".note")].some((e) => e.textContent.includes("Co-host"))`)
+	bob.Call("POST", path+"/pins", `{"url":"https://example.org/tides"}`, http.StatusOK, nil)
+	p.sees("awaiting approval")
+	ada.Call("DELETE", path+"/pins/p1", "", http.StatusOK, nil)
+	p.sees("A host declined your link.")
+
+	p.run(`(real => (window.testFetch = real, window.fetch = (url, init) => String(url).includes("/whip") ? Promise.resolve(new Response("", {status: 503})) : real(url, init), true))(fetch.bind(window))`)
+	p.press("Turn on microphone")
+	p.sees("Connecting…")
+	p.sees("The server is not accepting your microphone")
+	p.doesNotSee("connected and muted")
+	p.picture("microphone-refused")
+	p.run(`(window.fetch = window.testFetch, true)`)
+	p.sees("Unmute")
+	ada.Call("PUT", bobs+"/silence", "", http.StatusOK, nil)
+	p.sees("Silenced by a host")
+	p.press("Leave")
+	e2e.Until(t, "the speaker who left is marked as absent", func() bool {
+		var v struct {
+			Participants map[string]struct{ Away *time.Time }
+		}
+		ada.Call("GET", path, "", http.StatusOK, &v)
+		return v.Participants[bob.User].Away != nil
+	})
+
+	ada.Call("DELETE", bobs, `{"ban":true}`, http.StatusOK, nil)
+	p.press("Tides")
+	p.sees("You have been banned.")
+	ada.Call("DELETE", path+"/bans/"+bob.User, "", http.StatusOK, nil)
+	p.sees("Your ban has been lifted.")
+	p.sees("Start listening")
+
+	p.open("about:blank")
+	p.open(ada.URL + "/r/" + room + "#token=" + ada.Token)
+	p.sees("Go on stage")
+	e2e.ConsoleOperator(t, mesh).Ask("POST", "/v1/operator/rooms/"+room+"/end", "application/json", `{"reason":"Spam."}`)
+	p.sees("The administrators ended this room")
+	p.sees("Reason: Spam.")
+	p.doesNotSee("Schedule")
+	p.picture("ended-by-operator")
+}
+
+// A guest finds a private room again, puts it into a calendar, makes an ended room public, and deletes their profile.
+func TestPageBeforeAndAfter(t *testing.T) {
+	node := sharedNode(t).URLs[0]
+	ada := e2e.NewCaller(t, node, "Ada")
+	tomorrow := fmt.Sprintf(`"startsAt":%q`, time.Now().Add(24*time.Hour).Format(time.RFC3339))
+	var board, own, past struct{ ID string }
+	ada.Call("POST", "/v1/rooms", `{"title":"Board meeting",`+tomorrow+`,`+privately+`}`, http.StatusCreated, &board)
+	p := openBrowser(t, "Bob", adasVoice.record(t))
+	p.show(smallPhone, "light")
+	p.first(`(create => URL.createObjectURL = (blob) => {
+		if (blob.type?.startsWith("text/calendar")) blob.text().then((text) => window.testFile = text.replaceAll("\r\n ", ""));
+		return create(blob);
+	})(URL.createObjectURL)`)
+	p.open(node + "/r/" + board.ID + invitation)
+	p.press("Add to calendar")
+	p.holds(fmt.Sprintf(`window.testFile?.includes(%q) === true`, node+"/r/"+board.ID+invitation))
+	p.fill("Your name", "Bob")
+	p.press("Listen when it starts")
+	p.sees("Waiting for the host")
+	bob := p.storedGuest(node)
+
+	p.open(node)
+	p.press("Your rooms")
+	p.sees("Board meeting")
+	p.picture("invited-rooms")
+	p.press("Start a room")
+	p.press("Change")
+	p.pressInDialog("Cancel")
+	p.press("Start a room")
+	p.sees("Joining as")
+	p.pressInDialog("Cancel")
+
+	bob.Call("POST", "/v1/rooms", `{"title":"Next week",`+tomorrow+`,"repeat":{"rule":"weekly","timeZone":"UTC"}}`, http.StatusCreated, &own)
+	bob.Call("POST", "/v1/rooms", `{"title":"Last week","visibility":"unlisted"}`, http.StatusCreated, &past)
+	bob.Call("POST", "/v1/rooms/"+past.ID+"/end", "", http.StatusOK, nil)
+	p.open(node + "/r/" + past.ID)
+	p.press("Share")
+	p.tick("in the lobby")
+	var v struct {
+		Visibility string
+		Cancelled  bool
+	}
+	e2e.Until(t, "the ended room is public", func() bool {
+		ada.Call("GET", "/v1/rooms/"+past.ID, "", http.StatusOK, &v)
+		return v.Visibility == "public"
+	})
+
+	p.open(node)
+	p.press("edit your profile")
+	p.pressInDialog("Delete profile")
+	p.sees("Your scheduled rooms are cancelled")
+	p.picture("delete-profile")
+	p.pressInDialog("Delete permanently")
+	p.sees("Your profile was deleted.")
+	bob.Call("GET", "/v1/profile", "", http.StatusUnauthorized, nil) // as on another device
+	if ada.Call("GET", "/v1/rooms/"+own.ID, "", http.StatusOK, &v); !v.Cancelled {
+		t.Error("the scheduled room was not cancelled")
+	}
+	if _, listed := ada.Ask("GET", "/v1/rooms?state=scheduled", "", ""); strings.Contains(string(listed), "Next week") {
+		t.Errorf("the series goes on: %s", listed)
+	}
+}
+
+// Every node shares a room under the address at which it was created, and a replay's link admits whoever it is sent to.
+func TestSharedLinksHaveOneAddress(t *testing.T) {
+	mesh := e2e.StartMesh(t)
+	ada := e2e.NewCaller(t, mesh.URLs[0], "Ada")
+	for _, visibility := range visibilities {
+		room, key := newRoom(ada, "Tides", visibility)
+		link := mesh.URLs[0] + "/r/" + room + key
+		ada.Call("POST", "/v1/rooms/"+room+"/recording", "", http.StatusOK, nil)
+		speaks := e2e.Terminal(t, "speak", mesh.URLs[0]+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "3s")
+		p := openBrowser(t, "Ada", adasVoice.record(t))
+		p.first(`navigator.clipboard.writeText = async (text) => { window.testCopied = text }`)
+		p.open(mesh.URLs[1] + "/r/" + room + "#token=" + ada.Token + strings.Replace(key, "#", "&", 1))
+		p.press("Share")
+		p.holds(fmt.Sprintf(`document.querySelector(".link-text")?.textContent === %q`, link))
+		speaks.Wait(e2e.Patience)
+		ada.Call("POST", "/v1/rooms/"+room+"/end", "", http.StatusOK, nil)
+		ada.Call("PATCH", "/v1/rooms/"+room+"/recording", `{"access":"link"}`, http.StatusOK, nil)
+		p.until("has the replay", replayAudio+`?.readyState > 0`, e2e.Patience)
+		p.press("Share")
+		p.pressInDialog("Copy link")
+		p.holds(fmt.Sprintf(`window.testCopied === %q`, link))
+		friend := openBrowser(t, "Bob", adasVoice.record(t))
+		friend.open(link)
+		friend.until("can play the "+visibility+" replay", replayAudio+`?.readyState > 0`, e2e.Patience)
+	}
+}
