@@ -1,1 +1,0 @@
-import{Ia as l,Pa as e,qa as t,ra as n,sa as o}from"./chunk-RINY3WI4.js";function i(){let p=l();return e("label",{class:"language",children:[e("span",{class:"hidden",children:n.language}),e("select",{value:o,onChange:a=>{p.speak(a.currentTarget.value)},children:Object.entries(t).map(([a,g])=>e("option",{value:a,lang:a,children:g},a))})]})}export{i as a};
