@@ -84,6 +84,7 @@ func parseRecipients(keys []string) (all []age.Recipient, err error) {
 	if len(keys) == 0 {
 		return nil, nil
 	}
+	//lint:ignore SA1019 Operators have X25519 keys. This function accepts post-quantum keys too.
 	if all, err = age.ParseRecipients(trimLines(strings.Join(keys, "\n"))); err != nil {
 		return nil, errors.New("not an age public key; copy the whole line that `rotunda keygen backup` printed")
 	}
@@ -98,6 +99,7 @@ func CheckRecipients(keys []string) error {
 
 // NewKey returns a secret key that decrypts backups, and its public key.
 func NewKey() (secret, public string, err error) {
+	//lint:ignore SA1019 A post-quantum key has 2,000 characters, and age cannot combine it with the keys that a mesh already has.
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", "", err
