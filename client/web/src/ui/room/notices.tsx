@@ -7,7 +7,7 @@ import type { Session } from "../../client/room/session.ts";
 import { text, when } from "../../text/text.ts";
 import { useApp, useLater, useNow, useStore } from "../shared/hooks.ts";
 import { Cross } from "../shared/icons.tsx";
-import { docked, Notes } from "../shared/notes.tsx";
+import { Answers, docked, Notes } from "../shared/notes.tsx";
 import type { Sheet } from "./menu.tsx";
 import { microphoneNotice } from "./microphone.tsx";
 
@@ -39,10 +39,11 @@ export function Notices(props: NoticeProps): JSX.Element {
   return (
     <div class="notices">
       {host && <host.LoudAlert {...props} />}
-      <Notes answers />
+      <Notes />
       {view.handoffRequests && session.role === "host" && <HandoffRequests {...props} />}
       {recorded && <recorded.Unsent session={session} />}
       {recorded && <recorded.Consent {...props} />}
+      <Answers />
       {restarts && <p>{text.room.restarts}</p>}
       {fault && <p class="urgent">{fault}</p>}
       {crowded(sound) && <p>{positionOf(sound) > 0 ? text.refused.inLine({ position: positionOf(sound) }) : text.refused.wait}</p>}

@@ -29,6 +29,7 @@ export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close:
   useEffect(() => {
     void app.attempt(async () => setProfile(await app.api.profile()));
   }, []);
+  useEffect(() => void (!identity && !sheet && close()), [!identity]); // signed out on another device
   const again = async () => {
     const next = await app.api.profile();
     app.profiles.renew([next.user]);

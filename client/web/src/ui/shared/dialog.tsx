@@ -44,8 +44,8 @@ interface Props {
 }
 
 /**
- * Dialog is the browser's own modal dialog: it holds the focus, gives it back, and closes on Escape. A tap beside it and the
- * Back button close it too.
+ * Dialog is the browser's own modal dialog: it holds the focus, gives it back, and closes on Escape. A tap beside it closes it
+ * too, and so does the Back button, which returns to the previous dialog if there is one.
  */
 export function Dialog({ title, close, children }: Props): JSX.Element {
   const back = useContext(GoBack);
@@ -53,7 +53,7 @@ export function Dialog({ title, close, children }: Props): JSX.Element {
   const here = useRef(true);
   const id = useId();
   const [footer, setFooter] = useState<HTMLElement | null>(null);
-  useBack(close);
+  useBack(back ?? close);
   useEffect(() => avoidKeyboard(element.current!), []);
   useEffect(() => {
     const dialog = element.current;

@@ -1,7 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useMemo } from "preact/hooks";
 import { Store } from "../../client/core/store.ts";
-import type { SentReport } from "../../client/room/reports.ts";
 import { sentReports } from "../../client/room/reports.ts";
 import { text } from "../../text/text.ts";
 import { useApp, useLater, useStore } from "./hooks.ts";
@@ -25,29 +24,29 @@ export function FloatingNotes(): JSX.Element {
   }, [note, next]);
   return (
     <aside class="notes" aria-label={text.notes}>
-      {!useStore(docked).on && <Notes answers />}
+      {!useStore(docked).on && [<Notes key="note" />, <Answers key="answers" />]}
     </aside>
   );
 }
 
-/** Notes renders the current note and, if answers is set, an answer to the user's report. */
-export function Notes({ answers = false }: { answers?: boolean }): JSX.Element {
+/** Notes renders the current note. */
+export function Notes(): JSX.Element | null {
   const [note] = useStore(useApp().state).notes;
-  const { reports } = useStore(sentReports);
+  if (!note) return null;
   return (
-    <>
-      {note && (
-        <div key={note.id} class={note.trouble ? "note trouble" : "note"}>
-          {note.text}
-        </div>
-      )}
-      {answers && reports.length > 0 && <Answers reports={reports} />}
-    </>
+    <div key={note.id} class={note.trouble ? "note trouble" : "note"}>
+      {note.text}
+    </div>
   );
 }
 
-/** Answers loads the part that watches for answers to the user's reports. */
-function Answers(props: { reports: readonly SentReport[] }): JSX.Element | null {
+/** Answers loads the part that shows an answer to the user's report, if they have sent one. */
+export function Answers(): JSX.Element | null {
+  const { reports } = useStore(sentReports);
+  return reports.length > 0 ? <Watched reports={reports} /> : null;
+}
+
+function Watched(props: typeof sentReports.value): JSX.Element | null {
   const part = useLater(true, () => import("./report-answers.tsx"));
   return part && <part.ReportAnswer {...props} />;
 }

@@ -1,1 +1,0 @@
-import"./chunk-CGSIM7MQ.js";

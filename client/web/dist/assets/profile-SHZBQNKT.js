@@ -1,1 +1,0 @@
-import{a}from"./chunk-BE7VJSPL.js";import"./chunk-ROHPVTEV.js";import"./chunk-VAI3IMOG.js";import"./chunk-KSSO2QW2.js";import"./chunk-UTBQ3OEB.js";import"./chunk-SALXLMYY.js";import"./chunk-QBFO3QLX.js";import"./chunk-XRIU2E4S.js";import"./chunk-7GSXMWBO.js";import"./chunk-H4HIF7UY.js";import"./chunk-CGSIM7MQ.js";export{a as ProfileSheet};

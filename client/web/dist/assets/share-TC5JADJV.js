@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-VAI3IMOG.js";import"./chunk-KSSO2QW2.js";import"./chunk-UTBQ3OEB.js";import"./chunk-SALXLMYY.js";import"./chunk-CGSIM7MQ.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};
