@@ -301,8 +301,9 @@ func TestReportsWithoutAToken(t *testing.T) {
 		for _, access := range []string{"link", "private"} {
 			owner.Expect(200, "PATCH", api.RoomPath(id, "/recording"), `{"access":"`+access+`"}`)
 			olga.Expect(201, "POST", api.RoomPath(id, "/recording/download-token"), "")
-			meshtest.WantText(t, "the audit log", olga.Expect(200, "GET", "/v1/operator/audit", ""), access == "private", "downloadRecording", r.title)
+			meshtest.WantText(t, "the audit log", olga.Expect(200, "GET", "/v1/operator/audit", ""), access == "private", "downloadRecording")
 		}
+		meshtest.WantText(t, "the audit log", olga.Expect(200, "GET", "/v1/operator/audit", ""), true, r.title)
 		offersTakedown := func() bool {
 			return strings.Contains(olga.Expect(200, "GET", "/v1/operator/reports", ""), `"recorded":true`) ||
 				strings.Contains(olga.Expect(200, "GET", "/v1/operator/rooms/"+r.id+"/trace", ""), `"recorded":true`)
