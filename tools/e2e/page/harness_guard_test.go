@@ -19,8 +19,9 @@ const watchUnexplained = `new MutationObserver((changes) => changes.flatMap((cha
 var (
 	// refusal matches the browser's message about a response with a 4xx status.
 	refusal = regexp.MustCompile(`the server responded with a status of (4\d\d)`)
-	// lateRequest matches the requests that can cross the end of their session or room, and are then refused with 404, 409 or 410.
-	lateRequest = regexp.MustCompile(`/(whep|whip|playback|catch-up|captions|listen\.opus)([/?]|$)`)
+	// mayBeGone matches the requests for which 404, 409 and 410 are ordinary responses: those that can cross the end of their session or
+	// room, and the one for the index of a recording, which may have no audio.
+	mayBeGone = regexp.MustCompile(`/(whep|whip|playback|catch-up|captions|listen\.opus)([/?]|$)|/recording(\?|$)`)
 
 	expected sync.Map // the arguments of expect, by the name of a top-level test
 )
@@ -39,7 +40,7 @@ func topLevel(t *testing.T) string {
 func (p *page) guard(message, url string) {
 	var what string
 	if found := refusal.FindStringSubmatch(message); found != nil && strings.Contains(url, "/v1/") {
-		if what = found[1]; lateRequest.MatchString(url) && slices.Contains([]string{"404", "409", "410"}, what) {
+		if what = found[1]; mayBeGone.MatchString(url) && slices.Contains([]string{"404", "409", "410"}, what) {
 			return
 		}
 	} else if strings.Contains(message, unexplained) {
