@@ -74,7 +74,7 @@ func TestPageWithoutStorage(t *testing.T) {
 
 	ada.menu("End room")
 	ada.press("End for everyone")
-	ada.publishes()
+	ada.sharesByLink()
 	ada.press("Manage")
 	ada.sees("Separate tracks")
 	bob.replay(node + "/r/" + room)

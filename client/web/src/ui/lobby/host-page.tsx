@@ -65,7 +65,7 @@ export function HostPage({ segment }: { segment: Segment }): JSX.Element {
     if (sheet === "profile") reload();
     open(null);
   };
-  const name = host?.name || text.roles.host;
+  const name = host?.name || app.names.get(host?.user ?? "") || text.roles.host; // without a profile or a listed room, the node has no name
   useTitle(host ? `${name} · ${text.product}` : text.product);
   const link = `${origin}/u/${host?.user}`;
   return (

@@ -7,7 +7,7 @@ import "../../style/ended.css";
 import { text } from "../../text/text.ts";
 import { Avatar } from "../shared/avatar.tsx";
 import { FollowButton } from "../shared/follow.tsx";
-import { useLater } from "../shared/hooks.ts";
+import { useApp, useLater } from "../shared/hooks.ts";
 import { HostLink } from "../shared/host-link.tsx";
 import { Share } from "../shared/icons.tsx";
 import { admits } from "../shared/ownership.ts";
@@ -21,6 +21,7 @@ export const hostName = (view: View): string => view.participants[view.host]?.na
 /** EndedHost links to the host's page and offers to follow the host. */
 export function EndedHost({ view }: { view: View }): JSX.Element {
   const name = hostName(view);
+  useApp().names.set(view.host, name); // for the host's page
   return (
     <div class="ended-host">
       <HostLink user={view.host} class="ended-host-link">

@@ -1,1 +1,0 @@
-import{a}from"./chunk-RHI7QIBR.js";import"./chunk-JM4UIQXL.js";import"./chunk-YJP3WAFE.js";import"./chunk-I7TYIVGH.js";import"./chunk-UTBQ3OEB.js";import"./chunk-RBGMQXNQ.js";import"./chunk-6WC62TJ5.js";import"./chunk-QSIXTR2T.js";import"./chunk-F7SBK6D2.js";import"./chunk-H4HIF7UY.js";import"./chunk-5YHDPSAJ.js";export{a as ProfileSheet};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-YJP3WAFE.js";import"./chunk-I7TYIVGH.js";import"./chunk-UTBQ3OEB.js";import"./chunk-RBGMQXNQ.js";import"./chunk-5YHDPSAJ.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};
