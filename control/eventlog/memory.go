@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"rotunda"
 	"rotunda/internal/wait"
@@ -16,7 +17,8 @@ import (
 type Memory struct {
 	ID string // what Ping returns; empty: the same for all. Set before use
 
-	tables sync.Map // from rotunda.RoomID to *MemoryTable
+	tables sync.Map     // from rotunda.RoomID to *MemoryTable
+	writes atomic.Int64 // counts appends and updates; an Image uses it as the revision
 
 	mu      sync.Mutex // guards the rest
 	rooms   map[rotunda.RoomID]*chain
@@ -24,6 +26,8 @@ type Memory struct {
 	touched []rotunda.RoomID // the room of each change, so that watchers need not compare all rooms
 
 	order []Head // after each append, without its summary; the index is the revision less one
+
+	lineage Lineage
 }
 
 type chain struct {
@@ -34,6 +38,7 @@ type chain struct {
 	segments  []Segment      // up to base
 	snapshots []Snapshot     // the latest first
 	marks     []revisionMark // of the appends, ascending
+	written   int64          // Memory.writes after the last append
 }
 
 // Append implements Log.
@@ -72,7 +77,7 @@ func (m *Memory) Append(ctx context.Context, room rotunda.RoomID, b Batch) (Posi
 	if m.rooms == nil {
 		m.rooms = map[rotunda.RoomID]*chain{}
 	}
-	m.rooms[room] = c
+	m.rooms[room], c.written = c, m.writes.Add(1)
 	m.order = append(m.order, Head{Room: room, Position: end})
 	c.marks = append(c.marks, revisionMark{revision: uint64(len(m.order)), end: end})
 	m.tell(room)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"rotunda"
 	"rotunda/internal/wait"
@@ -77,6 +78,8 @@ func ScanAll(ctx context.Context, t Table, prefix string, limit int, visit func(
 
 // MemoryTable is a Table for tests. The zero value is an empty table.
 type MemoryTable struct {
+	writes *atomic.Int64 // Memory.writes; nil for a table of its own
+
 	mu      sync.Mutex // guards the rest
 	rows    map[string]Row
 	sorted  []string // the keys of rows
@@ -127,7 +130,9 @@ func (t *MemoryTable) Update(_ context.Context, u Update) error {
 	if t.rows == nil {
 		t.rows = map[string]Row{}
 	}
-	t.version++
+	if t.version++; t.writes != nil {
+		t.version = t.writes.Add(1)
+	}
 	for _, r := range u.Put {
 		if i, found := slices.BinarySearch(t.sorted, r.Key); !found {
 			t.sorted = slices.Insert(t.sorted, i, r.Key)
@@ -176,6 +181,6 @@ func (t *MemoryTable) history() ([]RowChange, <-chan struct{}) {
 
 // Table implements Log.
 func (m *Memory) Table(stream rotunda.RoomID) Table {
-	t, _ := m.tables.LoadOrStore(stream, new(MemoryTable))
+	t, _ := m.tables.LoadOrStore(stream, &MemoryTable{writes: &m.writes})
 	return t.(*MemoryTable)
 }

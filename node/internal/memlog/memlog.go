@@ -20,11 +20,31 @@ import (
 
 // Log is the control log of a mesh. The zero value is an empty log.
 type Log struct {
-	memory eventlog.Memory
+	memory atomic.Pointer[eventlog.Memory] // nil before its first use
 	space  atomic.Pointer[eventlog.Space]
 
 	mu      sync.Mutex // guards written
 	written []byte
+}
+
+func (s *Log) current() *eventlog.Memory {
+	s.memory.CompareAndSwap(nil, new(eventlog.Memory))
+	return s.memory.Load()
+}
+
+// Backup returns a copy of the log.
+func (s *Log) Backup() *eventlog.Image { return s.current().Image() }
+
+// Lose replaces the log by an empty one with another ID. Stop the nodes first, because their connections keep the old log.
+func (s *Log) Lose() { s.memory.Store(&eventlog.Memory{ID: s.current().ID + "+"}) }
+
+// Restore merges copies into the log, as every restore does.
+func (s *Log) Restore(ctx context.Context, first *eventlog.Image, more ...*eventlog.Image) error {
+	for _, next := range more {
+		first = eventlog.Merge(ctx, first, next)
+	}
+	_, err := s.current().Restore(ctx, first)
+	return err
 }
 
 // SetSpace sets the figures that the log reports to all nodes.
@@ -51,7 +71,7 @@ func (s *Log) Open(delay time.Duration, killed <-chan struct{}) env.Log {
 
 // OpenGated is like Open, but every message first calls gate, which may block to simulate an outage.
 func (s *Log) OpenGated(delay time.Duration, killed <-chan struct{}, gate func(context.Context) error, c *Connection) env.Log {
-	return &remoteLog{shared: s, memory: &s.memory, delay: delay, killed: killed, gate: gate, Connection: c}
+	return &remoteLog{shared: s, memory: s.current(), delay: delay, killed: killed, gate: gate, Connection: c}
 }
 
 // Connection lets a test observe and slow down one node's connection to the log.
