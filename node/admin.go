@@ -4,8 +4,6 @@ import (
 	"context"
 	"net"
 	"net/http"
-	"net/url"
-	"os"
 
 	"rotunda"
 	"rotunda/control"
@@ -18,43 +16,35 @@ import (
 	"rotunda/node/rooms/trace"
 )
 
-// serveAdmin serves the admin port from the node's start until ctx ends, and the metrics port if there is one.
+// serveAdmin serves the admin port and its local socket from the node's start until ctx ends, and the metrics port if there is one.
 func (n *Node) serveAdmin(ctx context.Context) error {
 	core := n.adminCore()
-	serve := func(l net.Listener, h http.Handler) func(context.Context) error {
-		s := httpserver.New(h, n.cfg.HTTP.IdleTimeout, n.logger)
-		s.ConnContext = core.Callers.ConnContext
+	serve := func(s *http.Server, l net.Listener) func(context.Context) error {
 		return func(ctx context.Context) error { return httpserver.Run(ctx, s, func() error { return s.Serve(l) }) }
 	}
-	port := serve(n.sockets.admin, core.Handler(func() *http.ServeMux {
+	port := httpserver.New(core.Handler(func() *http.ServeMux {
 		if s := n.services.Load(); s != nil && !s.logClosed.Load() {
 			return s.admin
 		}
 		return nil
-	}))
-	if n.sockets.metrics == nil {
-		return port(ctx)
+	}), n.cfg.HTTP.IdleTimeout, n.logger)
+	core.Callers.Identify(port)
+	all := []func(context.Context) error{serve(port, n.sockets.admin)}
+	if n.sockets.local != nil {
+		all = append(all, serve(port, n.sockets.local))
 	}
-	return runAll(ctx, port, serve(n.sockets.metrics, core.MonitoringHandler()))
+	if n.sockets.metrics != nil {
+		all = append(all, serve(httpserver.New(core.MonitoringHandler(), n.cfg.HTTP.IdleTimeout, n.logger), n.sockets.metrics))
+	}
+	return runAll(ctx, all...)
 }
 
 func (n *Node) adminCore() *admin.Core {
 	return &admin.Core{
 		Node: adminNode{n}, Edge: n.isEdge, Metrics: n.metrics.Handler(), Members: n.members, Peers: n.peers, Drain: n.drain, Joins: n.joins,
 		Settings: n.shared, Audit: n.auditAdmin,
-		Callers: admin.Callers{Privileged: n.env.Privileged, Names: n.ownNames(), Keys: func() []string { return n.settings.Load().cfg.Admin.Keys }},
+		Callers: admin.Callers{Local: n.env.Local, Socket: n.sockets.local, Keys: func() []string { return n.settings.Load().cfg.Admin.Keys }},
 	}
-}
-
-// ownNames returns the host names by which a command on this machine may address the admin port.
-func (n *Node) ownNames() []string {
-	machine, _ := os.Hostname() // the other names work without it
-	listen, _, _ := net.SplitHostPort(n.cfg.Admin.Listen)
-	names := []string{machine, listen, n.cfg.Host}
-	if page, err := url.Parse(n.cfg.HTTP.URL); err == nil {
-		names = append(names, page.Hostname())
-	}
-	return names
 }
 
 // serviceAdminRoutes returns the routes of the control log and of the features.

@@ -22,7 +22,7 @@ import (
 // Probes returns a probe for each outside service that a valid configuration names, for the node's public ports, and for its machine.
 func Probes(cfg config.Config, e env.Env) (probes []dependency.Probe) {
 	e = e.WithDefaults()
-	probes = append(diskProbes(cfg, e), portcheck.Probes(cfg, e.Network)...)
+	probes = append(diskProbes(cfg, e), portcheck.Probes(cfg, e.Network, e.Local)...)
 	if usesExternalEtcd(cfg, e) {
 		probes = append(probes, etcdProbe(cfg))
 	}

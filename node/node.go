@@ -238,5 +238,5 @@ func (n *Node) Terminate(ctx context.Context, timeout time.Duration) {
 	}
 }
 
-// Addresses returns the bound addresses of the public port and the admin port.
-func (n *Node) Addresses() (web, admin net.Addr) { return n.sockets.web.Addr(), n.sockets.admin.Addr() }
+// AdminListeners returns the listeners of the admin port and of its local socket, which may be nil.
+func (n *Node) AdminListeners() (port, local net.Listener) { return n.sockets.admin, n.sockets.local }

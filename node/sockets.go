@@ -20,9 +20,10 @@ import (
 	"rotunda/node/webserver"
 )
 
-// sockets holds the node's TCP listeners, and the addresses of its media port.
+// sockets holds the node's listeners, and the addresses of its media port.
 type sockets struct {
 	web, admin net.Listener
+	local      net.Listener // serves the admin port to root and the node's user; nil if the system has no local sockets
 	metrics    net.Listener // serves only metrics and health checks; nil unless admin.metrics_listen is set
 	joins      net.Listener // admits other nodes; nil unless tls.ca_key or autoscale.issuers is set
 	candidates candidates.Addresses
@@ -35,6 +36,9 @@ func (n *Node) openSockets() (err error) {
 	s, listen := &n.sockets, n.env.Network.Listen
 	if s.admin, err = listen(n.cfg.Admin.Listen); err != nil {
 		return fmt.Errorf("admin.listen: %w", err)
+	}
+	if s.local, err = n.env.Local.Listen(); err != nil && !errors.Is(err, errors.ErrUnsupported) {
+		return fmt.Errorf("the Unix socket for operator commands: %w", err)
 	}
 	if n.cfg.Admin.MetricsListen != "" {
 		if s.metrics, err = listen(n.cfg.Admin.MetricsListen); err != nil {
@@ -97,7 +101,7 @@ func (n *Node) refreshCandidates(ctx context.Context) error {
 func (n *Node) closeSockets() error {
 	n.names.Close()
 	var errs []error
-	for _, l := range []net.Listener{n.sockets.admin, n.sockets.metrics, n.sockets.web, n.sockets.joins} {
+	for _, l := range []net.Listener{n.sockets.admin, n.sockets.local, n.sockets.metrics, n.sockets.web, n.sockets.joins} {
 		if l != nil {
 			errs = append(errs, l.Close())
 		}

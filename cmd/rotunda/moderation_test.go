@@ -62,7 +62,7 @@ func TestModerationFromATerminal(t *testing.T) {
 	if status, _, stderr := call(t, "bans", "lift", "mallory", "--admin", there.admin); status != exitDone {
 		t.Fatalf("bans lift: status %d, %s", status, stderr)
 	}
-	awaitOutput(t, here, `(?s)admin port \(127\.0\.0\.1\) +ap-south-1 +unbanEverywhere +mallory.*us-east-1 +banEverywhere.*answerReport`, "audit")
+	awaitOutput(t, here, `(?s)admin port \([^)]*(uid:\d+|sha256:)[^)]*\) +ap-south-1 +unbanEverywhere +mallory.*us-east-1 +banEverywhere.*answerReport`, "audit")
 	awaitOutput(t, here, `(?s)unbanEverywhere.*answerReport`, "audit", "--by", "admin-port")
 	awaitOutput(t, here, "There are no such entries", "audit", "--by", "olga")
 	for want, args := range map[string][]string{

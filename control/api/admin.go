@@ -12,14 +12,14 @@ import (
 // AdminUser is the user ID under which bans and answers are stored if they come through the admin port.
 const AdminUser rotunda.UserID = "admin-port"
 
-// adminKey is the context key of the caller's address in a request to the admin port.
+// adminKey is the context key that marks a request to the admin port.
 type adminKey struct{}
 
-// AdminContext returns the context of a request to the admin port, in which the caller is the operator AdminUser. That
-// port does not authenticate its callers, so never use it for another request.
+// AdminContext returns the context of a request that the admin port has authenticated, in which the caller is the operator AdminUser.
+// It checks nothing, so never use it for another request.
 func AdminContext(r *http.Request) context.Context {
 	ctx := context.WithValue(r.Context(), claimsKey{}, token.Claims{User: AdminUser, Operator: true})
-	return context.WithValue(ctx, adminKey{}, remoteAddress(r).String())
+	return context.WithValue(ctx, adminKey{}, true)
 }
 
 // AdminError returns the HTTP status of an error, and its text for an operator's terminal.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
-	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -38,8 +37,8 @@ func (a *Router) Audit(ctx context.Context, e audit.Entry) {
 	if x := exchangeOf(ctx); x != nil {
 		e.Action = cmp.Or(e.Action, x.route.AuditAction(), x.route.ID)
 	}
-	if address, admin := ctx.Value(adminKey{}).(string); admin {
-		e.Via, e.Address = audit.ViaAdmin, address
+	if ctx.Value(adminKey{}) != nil {
+		e = e.ByAdmin(ctx)
 	} else {
 		e.Via, e.By, e.ByName, e.Token = audit.ViaAPI, c.User, c.Name, c.ID
 	}
@@ -145,7 +144,5 @@ func (r *recentAccess) first(now time.Time, key string) bool {
 
 // RecordAdmin is like Record, for a request to the admin port.
 func RecordAdmin(r *http.Request, log *audit.Log, logger *slog.Logger, e audit.Entry) {
-	e.Via = audit.ViaAdmin
-	e.Address, _, _ = net.SplitHostPort(r.RemoteAddr) // stays empty if there is no IP address
-	Record(r.Context(), log, logger, e)
+	Record(r.Context(), log, logger, e.ByAdmin(r.Context()))
 }

@@ -36,7 +36,7 @@ const (
 // The ways in which an action reaches a node.
 const (
 	ViaAPI   = "api"   // the public port, with an operator token
-	ViaAdmin = "admin" // the admin port, which does not authenticate its callers
+	ViaAdmin = "admin" // the admin port, with a key or as a local user
 )
 
 // Entry is one action of an operator.
@@ -45,10 +45,10 @@ type Entry struct {
 	At      time.Time      `json:"at" example:"2026-11-23T12:09:00Z" doc:"When the action was taken."`
 	Action  string         `json:"action" example:"endRoom" doc:"The action. For most actions this is the operation ID in the API."`
 	Via     string         `json:"via" enum:"api,admin" example:"api" doc:"Whether the action came through the API with an operator token, or through the admin port."`
-	By      rotunda.UserID `json:"by,omitempty" example:"olga" doc:"The operator. Omitted for the admin port."`
+	By      rotunda.UserID `json:"by,omitempty" example:"olga" doc:"The operator. For the admin port, it is the beginning of the key's entry in admin.keys, or uid: and the number of the local user."`
 	ByName  string         `json:"byName,omitempty" example:"Olga" doc:"The operator's display name."`
 	Token   string         `json:"token,omitempty" example:"4PT7VJ2X" doc:"The jti of the operator's token."`
-	Address string         `json:"address,omitempty" example:"127.0.0.1" doc:"The caller's IP address, for the admin port."`
+	Address string         `json:"address,omitempty" example:"127.0.0.1" doc:"The caller's IP address, if it used a key of the admin port."`
 	Node    rotunda.NodeID `json:"node" example:"fra-1" doc:"The node that received the request."`
 	Request string         `json:"request,omitempty" example:"9f86d081884c7d65" doc:"The request ID."`
 

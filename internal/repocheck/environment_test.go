@@ -17,10 +17,11 @@ var ambient = map[string][]string{
 	},
 	"net/http": {"DefaultClient", "DefaultTransport", "Get", "Head", "ListenAndServe", "ListenAndServeTLS", "Post", "PostForm",
 		"ProxyFromEnvironment"},
-	"crypto/tls":                  {"Dial", "DialWithDialer", "Dialer", "Listen"},
-	"rotunda/internal/network":    {"System"},
-	"rotunda/internal/cputime":    {"CPU"},
-	"rotunda/node/internal/timer": {"New"},
+	"crypto/tls":                   {"Dial", "DialWithDialer", "Dialer", "Listen"},
+	"rotunda/internal/network":     {"System"},
+	"rotunda/internal/localsocket": {"System"},
+	"rotunda/internal/cputime":     {"CPU"},
+	"rotunda/node/internal/timer":  {"New"},
 }
 
 // dialFields maps the types of package http to the field without which they dial on the machine's network.

@@ -1,2 +1,2 @@
-// Package sockets finds the process or the user on this machine that owns a TCP socket. It works only on Linux.
+// Package sockets finds the process on this machine that owns a TCP socket. It works only on Linux.
 package sockets

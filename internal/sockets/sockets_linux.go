@@ -18,21 +18,11 @@ const Supported = true
 // OwnerOf returns the process among pids that owns the TCP connection from local to remote, or 0.
 // Both addresses are needed, because connections to different servers can share a local port.
 func OwnerOf(local, remote netip.AddrPort, pids []int) int {
-	return holderOf(connection(local, remote).inode, pids)
+	return holderOf(connection(local, remote), pids)
 }
 
-// UserOf returns the user who holds the TCP connection from local to remote. It returns false if no process on this machine holds it.
-func UserOf(local, remote netip.AddrPort) (uid int, ok bool) {
-	s := connection(local, remote)
-	uid, err := strconv.Atoi(s.uid)
-	return uid, err == nil && s.inode != "0" // the kernel lists a socket that its process has closed as root's
-}
-
-// socket is a row of a table under /proc/net. The zero value means that there is none.
-type socket struct{ uid, inode string }
-
-// connection returns the socket with the given addresses. An IPv4 connection may use an IPv6 socket.
-func connection(local, remote netip.AddrPort) socket {
+// connection returns the inode of the socket with the given addresses, or "". An IPv4 connection may use an IPv6 socket.
+func connection(local, remote netip.AddrPort) string {
 	as6 := func(a netip.AddrPort) netip.AddrPort {
 		return netip.AddrPortFrom(netip.AddrFrom16(a.Addr().As16()), a.Port())
 	}
@@ -40,15 +30,15 @@ func connection(local, remote netip.AddrPort) socket {
 	// The kernel lists sockets a page at a time, and can skip one while others are being closed.
 	for range 5 {
 		if local.Addr().Unmap().Is4() {
-			if s := find("tcp", as4(local), as4(remote)); s.inode != "" {
+			if s := find("tcp", as4(local), as4(remote)); s != "" {
 				return s
 			}
 		}
-		if s := find("tcp6", as6(local), as6(remote)); s.inode != "" {
+		if s := find("tcp6", as6(local), as6(remote)); s != "" {
 			return s
 		}
 	}
-	return socket{}
+	return ""
 }
 
 // ListenerOf returns which process of this machine serves that TCP address, 0 where none does or it cannot be seen.
@@ -73,7 +63,7 @@ func ListenerOf(at netip.AddrPort) int {
 		if name.at.Addr().Is4() {
 			noPeer = netip.AddrPortFrom(any4.Addr(), 0)
 		}
-		if pid := holderOf(find(name.table, name.at, noPeer).inode, pids); pid != 0 {
+		if pid := holderOf(find(name.table, name.at, noPeer), pids); pid != 0 {
 			return pid
 		}
 	}
@@ -112,11 +102,11 @@ func tcpName(a netip.AddrPort) string {
 	return name.String()
 }
 
-// find returns the socket with the given addresses in a table under /proc/net. The remote address of a listening socket is all zeros.
-func find(table string, local, remote netip.AddrPort) socket {
+// find returns the inode of the socket with the given addresses in a table under /proc/net. The remote address of a listening socket is all zeros.
+func find(table string, local, remote netip.AddrPort) string {
 	f, err := os.Open("/proc/self/net/" + table)
 	if err != nil {
-		return socket{}
+		return ""
 	}
 	defer f.Close()
 	addresses := []byte(": " + tcpName(local) + " " + tcpName(remote) + " ")
@@ -125,8 +115,8 @@ func find(table string, local, remote netip.AddrPort) socket {
 			continue
 		}
 		if columns := strings.Fields(lines.Text()); len(columns) > 9 {
-			return socket{uid: columns[7], inode: columns[9]}
+			return columns[9]
 		}
 	}
-	return socket{}
+	return ""
 }

@@ -10,8 +10,5 @@ const Supported = false
 // OwnerOf returns 0.
 func OwnerOf(_, _ netip.AddrPort, _ []int) int { return 0 }
 
-// UserOf returns false.
-func UserOf(_, _ netip.AddrPort) (uid int, ok bool) { return 0, false }
-
 // ListenerOf returns 0.
 func ListenerOf(netip.AddrPort) int { return 0 }

@@ -35,14 +35,4 @@ func TestOwnerOf(t *testing.T) {
 	if got := OwnerOf(other, remote, []int{os.Getpid()}); got != 0 {
 		t.Errorf("a socket that is not there belongs to %d", got)
 	}
-	if uid, ok := UserOf(local, remote); !ok || uid != os.Geteuid() {
-		t.Errorf("UserOf = %d, %v, want this user", uid, ok)
-	}
-	if uid, ok := UserOf(other, remote); ok {
-		t.Errorf("a socket that is not there belongs to user %d", uid)
-	}
-	c.Close() // a caller could send a request, and close its socket before the server looks
-	if uid, ok := UserOf(local, remote); ok {
-		t.Errorf("a closed socket belongs to user %d", uid)
-	}
 }

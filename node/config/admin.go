@@ -6,7 +6,7 @@ import (
 )
 
 // Admin configures the endpoints for metrics, health checks and operator commands. Anyone who can reach them may read the metrics and the
-// health checks. Commands are for root and the node's user on the node's machine, and for the holders of admin.keys.
+// health checks. Everything else needs one of admin.keys, except for the commands of root and the node's user on the node's machine.
 type Admin struct {
 	// Listen (admin.listen) is the TCP address for metrics, health checks and operator commands. Default:
 	// "127.0.0.1:9090".
@@ -14,7 +14,7 @@ type Admin struct {
 	// MetricsListen (admin.metrics_listen) is an additional TCP address that serves only /metrics, /v1/targets, /healthz
 	// and /readyz. Expose it to your monitoring system and keep admin.listen on localhost. Default: none.
 	MetricsListen string `yaml:"metrics_listen" help:"additional TCP address for metrics and health checks only" example:":9091"`
-	// Keys (admin.keys) are the hashes of the keys with which other users may run all operator commands. `rotunda keygen admin` prints one. Default: none.
+	// Keys (admin.keys) are the hashes of the keys with which other users and programs may run all operator commands. `rotunda keygen admin` prints one. Default: none.
 	Keys []string `yaml:"keys" help:"hashes of admin keys" example:"[sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08]" reload:"true"`
 }
 

@@ -7,15 +7,13 @@ package env
 
 import (
 	"context"
-	"net/netip"
-	"os"
 	"time"
 
 	"rotunda/control/atomicfile"
 	"rotunda/control/eventlog"
 	"rotunda/internal/cputime"
+	"rotunda/internal/localsocket"
 	"rotunda/internal/network"
-	"rotunda/internal/sockets"
 	"rotunda/node/internal/disk"
 	"rotunda/node/internal/quota"
 	"rotunda/node/internal/timer"
@@ -40,8 +38,8 @@ type Env struct {
 	Disks disk.Disks
 	// Files writes the small files in the data directory.
 	Files *atomicfile.Disk
-	// Privileged reports whether root or the node's user on this machine holds the client's end of a TCP connection.
-	Privileged func(client, server netip.AddrPort) bool
+	// Local opens the socket on which root and the node's user run commands without a key.
+	Local localsocket.Sockets
 	// OpenLog opens the control log, which the node closes when it stops. If it is nil, the node opens etcd as configured.
 	OpenLog func(ctx context.Context) (Log, error)
 }
@@ -65,16 +63,8 @@ type Log interface {
 func System() Env {
 	return Env{
 		Network: network.System(), NewTimer: timer.New, Wall: time.Now, CPU: cputime.CPU, Quota: quota.System, Memory: quota.MemoryUsed,
-		Disks: disk.System{}, Files: new(atomicfile.Disk), Privileged: privileged,
+		Disks: disk.System{}, Files: new(atomicfile.Disk), Local: localsocket.System(),
 	}
-}
-
-func privileged(client, server netip.AddrPort) bool {
-	if !client.Addr().IsLoopback() && client.Addr() != server.Addr() { // a remote caller must not cause a search of the kernel's tables
-		return false
-	}
-	uid, ok := sockets.UserOf(client, server)
-	return ok && (uid == 0 || uid == os.Geteuid())
 }
 
 // WithDefaults returns e with each nil field replaced by that of System.
@@ -104,8 +94,8 @@ func (e Env) WithDefaults() Env {
 	if e.Files == nil {
 		e.Files = system.Files
 	}
-	if e.Privileged == nil {
-		e.Privileged = system.Privileged
+	if e.Local == nil {
+		e.Local = system.Local
 	}
 	return e
 }

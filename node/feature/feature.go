@@ -59,7 +59,7 @@ type Feature struct {
 	// API holds the feature's operations and problem types. They must not depend on the configuration: a feature that is
 	// switched off still registers its routes, and refuses the requests.
 	API api.Extension
-	// Admin holds the handlers of the feature's routes on the admin port, which does not authenticate its callers.
+	// Admin holds the handlers of the feature's routes on the admin port. Their callers have full control of the mesh.
 	Admin []admin.Handler
 	// Calls answers requests from other nodes.
 	Calls peercall.Table

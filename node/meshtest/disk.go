@@ -57,5 +57,5 @@ func (d *simulatedDisk) set(free int64, err error) {
 
 // Setup returns the node's configuration and environment, as node.Probes needs them.
 func (n *Node) Setup() (config.Config, env.Env) {
-	return n.mesh.config(n), env.Env{Network: n.host, Disks: &n.disk}
+	return n.mesh.config(n), env.Env{Network: n.host, Local: localSockets{n.host}, Disks: &n.disk}
 }

@@ -267,9 +267,6 @@ func (n *Node) options(ctx context.Context) node.Options {
 		Env: env.Env{
 			Network: n.host, NewTimer: func() *timer.Alarm { return n.newTimer(ctx) }, CPU: func() time.Duration { return 0 },
 			Quota: func() quota.Quota { return quota.Quota{Cores: 2} },
-			Privileged: func(client, server netip.AddrPort) bool {
-				return client.Addr() == server.Addr() || client.Addr().IsLoopback()
-			},
 			Disks: &n.disk, Files: n.disk.files(), Wall: func() time.Time { return time.Now().Add(time.Duration(n.leap.Load())) },
 			OpenLog: func(context.Context) (env.Log, error) {
 				return m.log.OpenGated(logDelay, n.killed, n.logAccess.wait, &n.connection), nil
@@ -281,6 +278,7 @@ func (n *Node) options(ctx context.Context) node.Options {
 	} else {
 		opts.IDSource = m.source("IDs of " + string(n.ID))
 	}
+	opts.Env.Local = localSockets{n.network()}
 	if m.opts.Features != nil {
 		opts.Features = m.opts.Features
 	}

@@ -3,6 +3,7 @@ package meshtest
 import (
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"slices"
 	"strconv"
@@ -36,9 +37,19 @@ func (n *Node) LogReads() int { return int(n.connection.Reads.Load()) }
 // Host returns n's machine.
 func (n *Node) Host() *memnet.Host { return n.host }
 
-// Admin returns a client of n's admin port. It runs on n's machine, so partitions do not affect it.
+// Admin returns root's client of n's admin port, which uses the local socket. It runs on n's machine, so partitions do not affect it.
 func (n *Node) Admin() admin.Client {
-	_, address := n.node.Addresses()
+	_, local := n.node.AdminListeners()
+	return n.adminClient(local.Addr())
+}
+
+// AdminTCP is like Admin, but uses the TCP port and sends no key.
+func (n *Node) AdminTCP() admin.Client {
+	port, _ := n.node.AdminListeners()
+	return n.adminClient(port.Addr())
+}
+
+func (n *Node) adminClient(address net.Addr) admin.Client {
 	transport := network.Transport(n.network())
 	transport.DisableKeepAlives, transport.DisableCompression = true, true
 	return admin.Client{Base: "http://" + address.String(), HTTP: &http.Client{Transport: transport}, Timeout: 15 * time.Second}

@@ -52,10 +52,6 @@ func TestBackupAndRestore(t *testing.T) {
 
 	// An empty log is one that no room was ever created in.
 	young := startRealNodes(t, 1, nil)
-	if status, answer := young.Nth(0).AdminRequest("POST", "/v1/log/restore", bytes.NewReader(backup), "Origin", "https://evil.example", "Sec-Fetch-Site",
-		"cross-site"); status != http.StatusForbidden {
-		t.Errorf("a page that restores: %d %s, want 403", status, answer)
-	}
 	if status, answer := young.Nth(0).AdminRequest("POST", "/v1/log/restore", strings.NewReader("rubbish")); status != http.StatusUnprocessableEntity {
 		t.Errorf("rubbish restored: %d %s, want 422", status, answer)
 	}

@@ -6,11 +6,12 @@ import (
 
 	"rotunda/control/api"
 	"rotunda/control/audit"
+	"rotunda/node/ops/admin"
 )
 
 type (
 	auditCall struct {
-		By     string `query:"by" maxLength:"64" example:"olga" doc:"Only actions of this operator, or admin-port for those through an admin port."`
+		By     string `query:"by" maxLength:"71" example:"olga" doc:"Only actions of this operator or admin key, or admin-port for all those through an admin port."`
 		Room   string `query:"room" maxLength:"64" example:"k3v9q7m2x4ab" doc:"Only actions that affect this room."`
 		User   string `query:"user" maxLength:"64" example:"g_7h2k9m4p" doc:"Only actions that affect this user."`
 		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
@@ -56,11 +57,8 @@ func (a *routes) auditEntries(q auditCall, n int) []AuditEntry {
 	after, paging, _ := api.ParseCursor(q.Cursor) // api.Page reports the error
 	matches := func(want, value string) bool { return want == "" || want == value }
 	for e := range a.cfg.Audit.All {
-		by := e.By
-		if e.Via == audit.ViaAdmin {
-			by = api.AdminUser
-		}
-		if paging && auditPlace(e).Compare(after) <= 0 || !matches(q.By, string(by)) || !matches(q.Room, string(e.Room)) || !matches(q.User, string(e.User)) {
+		byCaller := matches(admin.KeyName(q.By), string(e.By)) || e.Via == audit.ViaAdmin && q.By == string(api.AdminUser)
+		if paging && auditPlace(e).Compare(after) <= 0 || !byCaller || !matches(q.Room, string(e.Room)) || !matches(q.User, string(e.User)) {
 			continue
 		}
 		if found = append(found, AuditEntry{Entry: *e}); len(found) == n {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"rotunda/internal/dependency"
+	"rotunda/internal/localsocket"
 	"rotunda/internal/network"
 	"rotunda/node/config"
 	"rotunda/node/internal/candidates"
@@ -32,22 +33,28 @@ const (
 )
 
 type checker struct {
-	cfg config.Config
-	net network.Network
+	cfg   config.Config
+	net   network.Network
+	local localsocket.Sockets
 }
 
 // Probes returns the probes of the web port and of the media port.
-func Probes(cfg config.Config, n network.Network) []dependency.Probe {
-	c := checker{cfg, n}
+func Probes(cfg config.Config, n network.Network, local localsocket.Sockets) []dependency.Probe {
+	c := checker{cfg, n, local}
 	return []dependency.Probe{{Kind: dependency.Port, Name: cfg.HTTP.URL, Try: c.web}, {Kind: dependency.Port, Name: "media", Try: c.media}}
 }
 
-// getJSON decodes a response of any status. It uses no proxy.
-func (c checker) getJSON(ctx context.Context, address string, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
+// transport returns a transport that uses no proxy.
+func (c checker) transport() *http.Transport {
 	transport := network.Transport(c.net)
 	transport.Proxy, transport.DisableKeepAlives = nil, true
+	return transport
+}
+
+// getJSON decodes a response of any status.
+func getJSON(ctx context.Context, transport http.RoundTripper, address string, into any) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
 		return err
@@ -69,7 +76,7 @@ func (c checker) running(ctx context.Context) (a admin.PortAccess, ok bool) {
 	if host, port, err := net.SplitHostPort(address); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
 		address = net.JoinHostPort("127.0.0.1", port)
 	}
-	err := c.getJSON(ctx, "http://"+address+admin.PortCheck.Path(), &a)
+	err := getJSON(ctx, admin.Transport{TCP: c.transport(), Local: c.local}, "http://"+address+admin.PortCheck.Path(), &a)
 	return a, err == nil && a.Password != ""
 }
 
@@ -81,7 +88,7 @@ func (c checker) web(ctx context.Context) (string, error) {
 	keys := dependency.Keys{Address: "http.url"}
 	if _, running := c.running(ctx); running {
 		var body struct{ Ready *bool }
-		err := c.getJSON(ctx, c.cfg.HTTP.URL+"/readyz", &body)
+		err := getJSON(ctx, c.transport(), c.cfg.HTTP.URL+"/readyz", &body)
 		if err == nil && body.Ready == nil {
 			err = errors.New("another server responds")
 		}

@@ -1,9 +1,12 @@
 package access_test
 
 import (
+	"context"
+	"crypto/rand"
 	"encoding/json"
+	"errors"
+	"net"
 	"net/http"
-	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,12 +14,14 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"rotunda/internal/localsocket"
 	"rotunda/node"
 	"rotunda/node/config"
 	"rotunda/node/env"
 	"rotunda/node/feature/operator"
 	"rotunda/node/meshtest"
 	"rotunda/node/ops/admin"
+	"rotunda/node/ops/hostlink"
 )
 
 // TestAdminPort checks the rules that hold for the whole table of the admin port.
@@ -36,11 +41,6 @@ func TestAdminPort(t *testing.T) {
 			}
 			if status, _ := edge.AdminRequest(method, path, nil); (status != http.StatusForbidden) != slices.Contains(servedOnEdges, spec.Pattern) {
 				t.Errorf("%s on an edge: got %d", spec.Pattern, status)
-			}
-			for name, value := range map[string]string{"Sec-Fetch-Site": "cross-site", "Origin": "http://example.org"} {
-				if status, _ := core.AdminRequest(method, path, nil, name, value); status != http.StatusForbidden {
-					t.Errorf("%s from a web page with %s: got %d", spec.Pattern, name, status)
-				}
 			}
 			// The table has no route without a handler. Those of the log need etcd.
 			if _, body := core.AdminRequest(method, path, nil); !strings.HasPrefix(path, "/v1/log/") && !json.Valid(body) && path != "/metrics" {
@@ -66,53 +66,78 @@ func TestAdminPort(t *testing.T) {
 	})
 }
 
-// Only the monitoring routes are open to other users, to proxies, and to a page that has pointed its name at the node.
+// TCP needs a key except for monitoring, the local socket needs a privileged user, and the audit log names the caller.
 func TestAdminPortKnowsItsCallers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var stranger atomic.Bool
 		key, hash := admin.NewKey()
+		otherKey, otherHash := admin.NewKey()
+		local := new(switchableUser)
 		m := meshtest.StartWith(t, meshtest.Options{
-			Configure: func(c *config.Config) { c.Admin.Keys = []string{strings.ToUpper(hash)} },
-			Env: func(_ *meshtest.Node, e *env.Env) {
-				e.Privileged = func(_, _ netip.AddrPort) bool { return !stranger.Load() }
-			},
+			Configure: func(c *config.Config) { c.Admin.Keys = []string{strings.ToUpper(hash), otherHash} },
+			Env:       func(_ *meshtest.Node, e *env.Env) { local.Sockets, e.Local = e.Local, local },
 		}, "eu-west")
-		client, wildcard := m.Nth(0).Admin(), regexp.MustCompile(`\{\w+\}`)
-		status := func(spec admin.Spec, name, value string) int {
-			r, err := http.NewRequestWithContext(t.Context(), spec.Method(), client.Base+wildcard.ReplaceAllString(spec.Path(), "missing"), nil)
-			if err != nil {
-				t.Fatal(err)
+		// client is a command on the node's machine or, unless onMachine is set, behind a forwarder.
+		client := func(key string, onMachine bool) admin.Client {
+			c := m.Nth(0).AdminTCP()
+			transport := admin.Transport{TCP: c.HTTP.Transport, Local: local, Key: func() (string, error) { return key, nil }}
+			if !onMachine {
+				transport.Local = otherMachine{}
 			}
-			if r.Header.Set(name, value); name == "Host" {
-				r.Host = value
-			}
-			response, err := client.HTTP.Do(r)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer response.Body.Close()
-			return response.StatusCode
+			c.HTTP.Transport = transport
+			return c
 		}
-		for _, c := range []struct {
-			stranger    bool
-			name, value string
-			admitted    bool
-		}{
-			{true, "Accept", "*/*", false}, {true, "Authorization", "Bearer " + hash, false}, {true, "Authorization", "Bearer ", false},
-			{false, "Host", "attacker.example:9090", false}, {false, "X-Forwarded-For", "203.0.113.9", false},
-			{true, "Authorization", "Bearer " + key, true}, {false, "Authorization", "Bearer old", true},
-			{false, "Host", "LOCALHOST:9090", true}, {false, "Host", "[::1]", true},
-		} {
-			stranger.Store(c.stranger)
+
+		local.stranger.Store(true)
+		wildcard := regexp.MustCompile(`\{\w+\}`)
+		for _, c := range []admin.Client{client("", false), client(hash, false), client("", true), client("revoked", true)} {
 			for _, spec := range admin.Table() {
-				if c.admitted && spec.Pattern != admin.Members.Pattern {
-					continue
+				r, _ := http.NewRequestWithContext(t.Context(), spec.Method(), c.Base+wildcard.ReplaceAllString(spec.Path(), "missing"), nil)
+				response, err := c.HTTP.Do(r)
+				if err != nil {
+					t.Fatal(err)
 				}
-				if got := status(spec, c.name, c.value); (got == http.StatusUnauthorized) == (c.admitted || spec.Monitoring) {
-					t.Errorf("%s with %+v: got %d", spec.Pattern, c, got)
+				if response.Body.Close(); (response.StatusCode == http.StatusUnauthorized) == spec.Monitoring {
+					t.Errorf("%s without a valid key: got %d", spec.Pattern, response.StatusCode)
 				}
+			}
+		}
+
+		local.stranger.Store(false)
+		if _, err := admin.Members.Call(t.Context(), m.Nth(0).AdminTCP(), admin.None{}); !admin.HasStatus(err, http.StatusUnauthorized) {
+			t.Errorf("root over TCP without a key: got %v, want 401", err)
+		}
+		callers := map[string]admin.Client{hash: client(key, false), otherHash: client(otherKey, true), "uid:0": client("revoked", true)}
+		for _, c := range callers {
+			// These are a route of a feature and one of the core.
+			_, banErr := operator.AdminBan.At("eve").Call(t.Context(), c, operator.ReasonRequest{})
+			_, linkErr := admin.CreateHostLink.Call(t.Context(), c, hostlink.Request{Host: rand.Text(), Life: "1h"})
+			if err := errors.Join(banErr, linkErr); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for by, want := range map[string]int{hash: 2, otherHash[:19]: 2, "uid:0": 2, "admin-port": 6} {
+			if got := meshtest.CallAdmin(m.Nth(0), operator.AdminAudit, operator.AuditQuery{By: by}); len(got) != want {
+				t.Errorf("the actions of %s: got %+v, want %d", by, got, want)
 			}
 		}
 	})
 }
+
+// switchableUser makes the peers of local sockets root or another user.
+type switchableUser struct {
+	localsocket.Sockets
+	stranger atomic.Bool
+}
+
+func (s *switchableUser) Peer(net.Conn) (int, bool) {
+	if s.stranger.Load() {
+		return 1000, false
+	}
+	return 0, true
+}
+
+// otherMachine has none of the node's local sockets.
+type otherMachine struct{ localsocket.Sockets }
+
+func (otherMachine) Dial(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed }

@@ -7,22 +7,29 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/netip"
+	"os/user"
 	"slices"
+	"strconv"
 	"strings"
-	"sync"
+
+	"rotunda/control/audit"
+	"rotunda/internal/localsocket"
 )
 
 // EnvKeyFile names the environment variable with the path of a caller's key.
 const EnvKeyFile = "ROTUNDA_ADMIN_KEY_FILE"
 
+// socketHeader names the node's local socket in a response with the status 401.
+const socketHeader = "Rotunda-Socket"
+
+const keyAdvice = "run `rotunda keygen admin`, which prints the command with which root accepts the key"
+
 var (
-	errWebPage = &Error{Status: http.StatusForbidden, Text: "a web page may not use the admin port"}
-	errCaller  = &Error{Status: http.StatusUnauthorized, Text: "only root and the node's own user may do this on the node's machine, so use sudo there. " +
-		"Other users need a key: run `rotunda keygen admin`, which prints the command with which root accepts it"}
+	errNoKey = &Error{Status: http.StatusUnauthorized, Text: "the admin port needs a key: " + keyAdvice +
+		". On the node's machine, root and the node's user need none with the commands of the node's release or a later one"}
 	errKey  = &Error{Status: http.StatusUnauthorized, Text: "the key is not in this node's admin.keys: ask root to add it, or use sudo on the node's machine"}
-	errName = &Error{Status: http.StatusUnauthorized, Text: "a request through a proxy or to a foreign host name needs a key (`rotunda keygen admin`): " +
-		"use the node's own address, such as 127.0.0.1"}
+	errUser = &Error{Status: http.StatusUnauthorized, Text: "only root and the node's own user may do this on the node's machine, so use sudo there. " +
+		"Other users need a key that is in this node's admin.keys: " + keyAdvice}
 )
 
 // NewKey returns a secret key for the admin port, and its entry for admin.keys.
@@ -34,58 +41,74 @@ func NewKey() (secret, hash string) {
 // HashKey returns the entry of admin.keys that accepts a key.
 func HashKey(secret string) string { return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(secret))) }
 
-// Callers decides who may use the routes other than those for monitoring. Every field is required.
+// KeyName returns the name of an entry of admin.keys in the audit log, which is its beginning. It returns any other text unchanged.
+func KeyName(hash string) string {
+	if lower := strings.ToLower(hash); strings.HasPrefix(lower, "sha256:") {
+		return lower[:min(len(lower), len("sha256:")+12)]
+	}
+	return hash
+}
+
+// Callers decides who may use the routes other than those for monitoring. TCP needs a key, and the local socket needs root or the node's user.
 type Callers struct {
-	// Privileged reports whether root or the node's user on this machine holds the client's end of a connection.
-	Privileged func(client, server netip.AddrPort) bool
-	// Names are the host names of this machine. A web page can point any other name at it.
-	Names []string
-	Keys  func() []string // the current admin.keys
+	Keys   func() []string // the current admin.keys
+	Local  localsocket.Sockets
+	Socket net.Listener // opened by Local; nil if the system has no local sockets
 }
 
-// privilegedKey is the context key of a func() bool, which reports whether the connection is privileged.
-type privilegedKey struct{}
+// peerKey is the context key of a localPeer. A TCP connection has none.
+type peerKey struct{}
 
-// ConnContext is the http.Server.ConnContext of the admin port.
-func (c Callers) ConnContext(ctx context.Context, conn net.Conn) context.Context {
-	client, _ := netip.ParseAddrPort(conn.RemoteAddr().String()) // no user holds an invalid address
-	server, _ := netip.ParseAddrPort(conn.LocalAddr().String())
-	return context.WithValue(ctx, privilegedKey{}, sync.OnceValue(func() bool { return c.Privileged(client, server) }))
+type localPeer struct {
+	uid        int
+	privileged bool
 }
 
-// refusal returns nil if the caller has a key, or is a privileged user who calls the node directly.
-func (c Callers) refusal(r *http.Request) *Error {
+// Identify makes a server that listens on both TCP and c.Socket record the user of each local connection.
+func (c Callers) Identify(s *http.Server) {
+	s.BaseContext = func(l net.Listener) context.Context {
+		if l == c.Socket {
+			return context.WithValue(context.Background(), peerKey{}, localPeer{})
+		}
+		return context.Background()
+	}
+	s.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
+		if ctx.Value(peerKey{}) == nil {
+			return ctx
+		}
+		uid, privileged := c.Local.Peer(conn)
+		return context.WithValue(ctx, peerKey{}, localPeer{uid, privileged})
+	}
+}
+
+// authenticate returns the caller of a request, or the reason for refusing it.
+func (c Callers) authenticate(r *http.Request) (audit.Caller, *Error) {
+	if peer, local := r.Context().Value(peerKey{}).(localPeer); local {
+		if !peer.privileged {
+			return audit.Caller{}, errUser
+		}
+		caller := audit.Caller{ID: fmt.Sprint("uid:", peer.uid)}
+		if u, err := user.LookupId(strconv.Itoa(peer.uid)); err == nil { // a container has no names
+			caller.Name = u.Username
+		}
+		return caller, nil
+	}
 	key, hasKey := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if hash := HashKey(key); hasKey && slices.ContainsFunc(c.Keys(), func(h string) bool { return strings.EqualFold(h, hash) }) {
-		return nil
-	}
-	switch privileged, _ := r.Context().Value(privilegedKey{}).(func() bool); {
-	case privileged != nil && privileged():
-	case hasKey:
-		return errKey
+	switch hash := HashKey(key); {
+	case !hasKey:
+		return audit.Caller{}, errNoKey
+	case !slices.ContainsFunc(c.Keys(), func(h string) bool { return strings.EqualFold(h, hash) }):
+		return audit.Caller{}, errKey
 	default:
-		return errCaller
+		address, _, _ := net.SplitHostPort(r.RemoteAddr)
+		return audit.Caller{ID: KeyName(hash), Address: address}, nil
 	}
-	// The user of a proxy or a browser is not the one who sends the request.
-	if !c.ownName(r.Host) || r.Header.Get("Forwarded") != "" || r.Header.Get("X-Forwarded-For") != "" {
-		return errName
-	}
-	return nil
 }
 
-func (c Callers) ownName(address string) bool {
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		host = strings.Trim(address, "[]")
+// challenge sets the headers of a response with the status 401.
+func (c Callers) challenge(h http.Header) {
+	h.Set("WWW-Authenticate", "Bearer")
+	if c.Socket != nil {
+		h.Set(socketHeader, c.Socket.Addr().String())
 	}
-	host = strings.TrimSuffix(host, ".")
-	_, err = netip.ParseAddr(host)
-	return err == nil || host == "" || strings.EqualFold(host, "localhost") ||
-		slices.ContainsFunc(c.Names, func(name string) bool { return strings.EqualFold(name, host) })
-}
-
-// fromWebPage reports whether a browser has sent the request for another site's page.
-func fromWebPage(r *http.Request) bool {
-	site := r.Header.Get("Sec-Fetch-Site")
-	return r.Header.Get("Origin") != "" || site == "cross-site" || site == "same-site"
 }

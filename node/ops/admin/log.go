@@ -15,7 +15,7 @@ import (
 // restoreMax limits a backup that is uploaded for a restore, in bytes. It allows for a full database and millions of avatars.
 const restoreMax = 64 << 30
 
-// backUp serves "rotunda backup". The response has no keys, because the admin port does not authenticate. The command reads them itself.
+// backUp serves "rotunda backup". The response has no keys, because the admin port has no TLS. The command reads them itself.
 func (c *Core) backUp(w http.ResponseWriter, r *http.Request) error {
 	if !c.Node.BackUp(w, r) {
 		return errLogClosed

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 
+	"rotunda/control/audit"
 	"rotunda/node/internal/httpserver"
 	"rotunda/node/ops/join"
 )
@@ -104,7 +105,7 @@ func (e *Error) write(w http.ResponseWriter) {
 }
 
 // Handler returns the handler of the admin port. It passes the paths that Core lacks to the result of services, which is a
-// Services.Mux, or nil while the control log is not open. The server must use Callers.ConnContext.
+// Services.Mux, or nil while the control log is not open. Pass the server to Callers.Identify.
 func (c *Core) Handler(services func() *http.ServeMux) http.Handler {
 	handlers := handlersOf(c)
 	mux, specs := newMux(handlers, c.Node.Started), map[string]Spec{}
@@ -114,16 +115,14 @@ func (c *Core) Handler(services func() *http.ServeMux) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		pattern := patternAt(mux, r)
 		spec := specs[pattern]
-		if fromWebPage(r) {
-			errWebPage.write(w)
-			return
-		}
 		if !spec.Monitoring {
-			if refusal := c.Callers.refusal(r); refusal != nil {
-				w.Header().Set("WWW-Authenticate", "Bearer")
+			caller, refusal := c.Callers.authenticate(r)
+			if refusal != nil {
+				c.Callers.challenge(w.Header())
 				refusal.write(w)
 				return
 			}
+			r = r.WithContext(audit.WithCaller(r.Context(), caller))
 		}
 		onEdge := spec.Edge == EdgeServes || pattern != "" && spec.Edge == EdgeReads && r.Method == http.MethodGet
 		switch rest := services(); {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -101,7 +100,10 @@ func (p *pool) token(life string, flags ...string) (id string, commandLine []str
 func (p *pool) members() []rotunda.Member {
 	p.t.Helper()
 	var all []rotunda.Member
-	(&e2e.Caller{T: p.t, URL: "http://127.0.0.1:9090"}).Call("GET", "/v1/members", "", http.StatusOK, &all)
+	out, err := exec.Command(e2e.BuiltBinary(p.t), "members", "--json").Output()
+	if err != nil || json.Unmarshal(out, &all) != nil {
+		p.t.Fatalf("rotunda members: %v\n%s", err, out)
+	}
 	return slices.DeleteFunc(all, func(m rotunda.Member) bool { return m.ID == "fra-1" })
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/client/operate"
+	"rotunda/internal/localsocket"
 	"rotunda/node/ops/admin"
 )
 
@@ -27,7 +28,8 @@ func AdminClient(addr string) admin.Client {
 	if !strings.Contains(addr, "://") {
 		addr = "http://" + addr
 	}
-	return admin.Client{Base: strings.TrimRight(addr, "/"), HTTP: &http.Client{Transport: withAdminKey{}}}
+	transport := admin.Transport{TCP: http.DefaultTransport, Local: localsocket.System(), Key: AdminKey}
+	return admin.Client{Base: strings.TrimRight(addr, "/"), HTTP: &http.Client{Transport: transport}}
 }
 
 // Call calls a route of the node at addr, with a timeout. Its errors are ready to print.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -34,19 +33,4 @@ func AdminKey() (string, error) {
 		return "", fmt.Errorf("cannot read the admin key: %w", err)
 	}
 	return strings.TrimSpace(string(text)), nil
-}
-
-// withAdminKey adds the user's key to each request.
-type withAdminKey struct{}
-
-func (withAdminKey) RoundTrip(r *http.Request) (*http.Response, error) {
-	key, err := AdminKey()
-	if err != nil {
-		return nil, err
-	}
-	if key != "" && r.Response == nil { // a redirect may lead to another server
-		r = r.Clone(r.Context())
-		r.Header.Set("Authorization", "Bearer "+key)
-	}
-	return http.DefaultTransport.RoundTrip(r)
 }

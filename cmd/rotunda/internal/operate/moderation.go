@@ -237,13 +237,13 @@ func newAudit(t *cli.Terminal) *cobra.Command {
 		Short: "List the actions of operators",
 		Long: fmt.Sprintf(`List the actions of operators on all nodes, newest first. The audit log keeps up to %d entries.
 
-An action through the console or the API shows its operator. An action through a command shows "admin port" and
-the caller's address, because that port does not authenticate its callers.
+An action through the console or the API shows its operator. An action through a command shows "admin port" with
+the local user, or with the caller's address and the beginning of the key's entry in admin.keys.
 
   rotunda audit
   rotunda audit --by olga --limit 0 --json`, audit.EntriesMax),
 	}
-	by := c.Flags().String("by", "", "list only the actions of this operator, or admin-port for those of commands")
+	by := c.Flags().String("by", "", "list only the actions of this operator, key hash or uid:NUMBER, or admin-port for those of all commands")
 	room := c.Flags().String("room", "", "list only the actions that affect this room")
 	user := c.Flags().String("user", "", "list only the actions that affect this user")
 	limit := c.Flags().Uint("limit", 50, "maximum number of entries, or 0 for all")
@@ -264,7 +264,7 @@ the caller's address, because that port does not authenticate its callers.
 func auditRow(e operator.AuditEntry) []string {
 	by := named(e.ByName, e.By)
 	if e.Via == audit.ViaAdmin {
-		by = named("admin port", e.Address)
+		by = named("admin port", strings.Join(strings.Fields(e.ByName+" "+string(e.By)+" "+e.Address), " "))
 	}
 	target := e.Target
 	if e.User != "" {

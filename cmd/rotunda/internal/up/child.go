@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"slices"
@@ -94,7 +93,7 @@ func (c *child) ready(ctx context.Context, addr string, members int) error {
 	look := time.NewTicker(readyEvery)
 	defer look.Stop()
 	node := cli.AdminClient(addr)
-	node.HTTP = &http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	node.Timeout = time.Second
 	for {
 		select {
 		case <-ctx.Done():

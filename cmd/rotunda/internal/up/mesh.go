@@ -15,6 +15,7 @@ import (
 	"rotunda"
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/cmd/rotunda/internal/keys"
+	"rotunda/internal/localsocket"
 	"rotunda/internal/sockets"
 	"rotunda/node/config"
 	"rotunda/node/ops/pki"
@@ -35,7 +36,7 @@ type LocalMesh struct {
 	ports   []ports
 
 	webCert, webKey string   // absolute paths; empty for plain HTTP
-	adminKeys       []string // set on a system that cannot identify the user of a connection
+	adminKeys       []string // set on a system without local sockets
 
 	overrides map[int][]string // has an entry for each node whose configuration the user has edited; see writeConfig
 }
@@ -160,7 +161,7 @@ func (m *LocalMesh) makeFiles() error {
 	if _, err := pki.CreateSigningKey(m.in("token.key"), m.in("token.pub")); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if !sockets.Supported {
+	if !localsocket.Supported {
 		hash, err := keys.EnsureAdminKey()
 		if m.adminKeys = []string{hash}; err != nil {
 			return err
