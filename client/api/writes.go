@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"rotunda/internal/etag"
 )
 
 // writes remembers a user's latest write, so that reads of that room at any node include it. The terminal clients use one
@@ -26,8 +28,8 @@ func roomOf(path string) string {
 // record remembers the ETag of a successful write.
 func (w *writes) record(req *http.Request, res *http.Response) {
 	id := cmp.Or(roomOf(req.URL.Path), roomOf(res.Header.Get("Location")))
-	seq, err := strconv.ParseUint(strings.Trim(res.Header.Get("ETag"), `W/"`), 10, 64)
-	if req.Method == http.MethodGet || req.Method == http.MethodHead || id == "" || err != nil {
+	seq, ok := etag.Seq(res.Header.Get("ETag"))
+	if req.Method == http.MethodGet || req.Method == http.MethodHead || id == "" || !ok {
 		return
 	}
 	w.mu.Lock()

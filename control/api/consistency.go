@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -14,6 +12,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/room"
+	"rotunda/internal/etag"
 )
 
 // Consistency specifies how fresh a room's state must be for an operation. docs/reference/guarantees.md describes the
@@ -113,10 +112,10 @@ func (a *Router) noteHostBans(ctx context.Context, cmd room.Command, before, aft
 // awaitOwnWrites returns when this node's state of a room includes the ETag that a request presents, in AfterHeader or in
 // If-None-Match.
 func (a *Router) awaitOwnWrites(r *http.Request, id rotunda.RoomID) error {
-	seq, _ := parseETag(r.Header.Get("If-None-Match")) // other resources of a room have other tags
+	seq, _ := etag.Seq(r.Header.Get("If-None-Match")) // other resources of a room have other tags
 	if tag := r.Header.Get(AfterHeader); tag != "" {
 		var ok bool
-		if seq, ok = parseETag(tag); !ok {
+		if seq, ok = etag.Seq(tag); !ok {
 			return fmt.Errorf("%s: %w: must be the ETag of a room, such as \"17\"", AfterHeader, room.ErrInvalid)
 		}
 	}
@@ -127,15 +126,6 @@ func (a *Router) awaitOwnWrites(r *http.Request, id rotunda.RoomID) error {
 		return err
 	}
 	return nil // the handler reports other errors itself
-}
-
-// parseETag returns the sequence number in a room's ETag. Proxies may have made the tag weak, and clients may omit its quotes.
-func parseETag(tag string) (seq uint64, ok bool) {
-	seq, err := strconv.ParseUint(strings.Trim(strings.TrimPrefix(strings.TrimSpace(tag), "W/"), `"`), 10, 64)
-	if err != nil {
-		return 0, false
-	}
-	return seq, true
 }
 
 // stateAfter returns a state of a room that is at least as new as seq, or the newest one if the log ends earlier.

@@ -16,6 +16,7 @@ import (
 	"rotunda/control/access"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
+	"rotunda/internal/etag"
 )
 
 // pipeline lists the steps of every request to the public port, in order. Each step reads its policy from the request's route.
@@ -26,6 +27,7 @@ import (
 var pipeline = []func(*exchange) error{
 	(*exchange).identify,
 	(*exchange).allowOrigins,
+	(*exchange).restoreETags,
 	(*exchange).place,
 	(*exchange).limitAddress,
 	(*exchange).limitQuery,
@@ -126,6 +128,17 @@ func (x *exchange) identify() error {
 func (x *exchange) allowOrigins() error {
 	if x.route.Kind.isCall() {
 		setAPIHeaders(x.w.Header())
+	}
+	return nil
+}
+
+// restoreETags undoes the changes that a compressing proxy has made to the entity tags that the client returns. It leaves If-Range alone,
+// because a range of the compressed body is not one of the original.
+func (x *exchange) restoreETags() error {
+	for _, name := range []string{"If-None-Match", "If-Match"} {
+		if tags := x.r.Header.Get(name); tags != "" {
+			x.r.Header.Set(name, etag.WithoutCoding(tags))
+		}
 	}
 	return nil
 }

@@ -110,7 +110,7 @@ describe("reading one's own writes", () => {
   const after = (init?: RequestInit) => new Headers(init?.headers).get("Rotunda-After");
 
   test("reads of a room carry the highest ETag of the writes to it", async () => {
-    const tags = ['"50"', '"17"', '"9"', '"60"', '"60"', '"60"', '"60"'];
+    const tags = ['"50"', '"17-gzip"', '"9"', '"60"', '"60"', '"60"', '"60"'];
     const sent: Array<string | null> = [];
     const api = apiOf(async (_, init) => (sent.push(after(init)), Response.json({}, { headers: { ETag: tags.shift()! } })));
     await api.room("k3");

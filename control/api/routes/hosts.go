@@ -14,6 +14,7 @@ import (
 	"rotunda/control/auth/token"
 	"rotunda/control/lobby"
 	"rotunda/control/people"
+	"rotunda/internal/etag"
 	"rotunda/internal/roomlink"
 )
 
@@ -148,7 +149,7 @@ func (a *routes) getHostCalendar(ctx context.Context, in *hostCalendarCall) (api
 	return func(w http.ResponseWriter, _ *http.Request) error {
 		w.Header().Set("Cache-Control", "public, max-age=60")
 		w.Header().Set("ETag", tag)
-		if strings.TrimPrefix(in.IfNoneMatch, "W/") == tag {
+		if etag.Matches(in.IfNoneMatch, tag) {
 			w.WriteHeader(http.StatusNotModified)
 			return nil
 		}

@@ -17,6 +17,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/lobby"
 	"rotunda/control/room"
+	"rotunda/internal/etag"
 )
 
 type (
@@ -117,7 +118,7 @@ func (a *routes) listRooms(ctx context.Context, in *listCall) (*listResponse, er
 		out.Body.Rooms[i].Lookalike = similar[e.ID]
 	}
 	out.Link = in.nextLink(out.Body.NextCursor)
-	if out.ETag = out.Body.etag(); out.ETag == in.IfNoneMatch {
+	if out.ETag = out.Body.etag(); etag.Matches(in.IfNoneMatch, out.ETag) {
 		return &listResponse{Status: http.StatusNotModified, ETag: out.ETag}, nil
 	}
 	return out, nil

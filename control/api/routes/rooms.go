@@ -19,6 +19,7 @@ import (
 	"rotunda/control/live"
 	"rotunda/control/people"
 	"rotunda/control/room"
+	"rotunda/internal/etag"
 )
 
 // Inputs of the calls about rooms. A room's id is not checked by the schema: a malformed one is as unknown as any other.
@@ -208,7 +209,7 @@ func (a *routes) getRoom(ctx context.Context, in *getCall) (*getAnswer, error) {
 	}
 	c, _ := api.OptionalClaims(ctx)
 	reader := access.ReaderOf(c, s)
-	if in.IfNoneMatch == api.ETag(s) && !feed.Personal(s, reader) {
+	if etag.Matches(in.IfNoneMatch, api.ETag(s)) && !feed.Personal(s, reader) {
 		return &getAnswer{Status: http.StatusNotModified, ETag: api.ETag(s), Vary: "Authorization"}, nil
 	}
 	return &getAnswer{Status: http.StatusOK, ETag: api.ETag(s), Vary: "Authorization", Body: a.RoomView(s, room.Reader{User: reader})}, nil

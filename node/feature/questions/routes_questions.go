@@ -15,6 +15,7 @@ import (
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
+	"rotunda/internal/etag"
 	"rotunda/node/feature/questions/board"
 )
 
@@ -151,7 +152,7 @@ func (a *routes) list(ctx context.Context, in *listCall) (*listResponse, error) 
 	r.with(func(b *board.Board) { out.Body = a.sv.page(b, c, in) })
 	body, err := json.Marshal(out.Body)
 	sum := sha256.Sum256(body)
-	if out.ETag = fmt.Sprintf(`"q%x"`, sum[:8]); strings.TrimPrefix(in.IfNoneMatch, "W/") == out.ETag {
+	if out.ETag = fmt.Sprintf(`"q%x"`, sum[:8]); etag.Matches(in.IfNoneMatch, out.ETag) {
 		out.Status = http.StatusNotModified
 	}
 	return out, err

@@ -23,6 +23,7 @@ import (
 
 	"rotunda"
 	"rotunda/client/web"
+	"rotunda/internal/etag"
 	"rotunda/internal/roomlink"
 	"rotunda/node/webserver/brand"
 )
@@ -304,7 +305,7 @@ func (a *asset) serve(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	h.Set("ETag", tag)
-	if matches(r.Header.Get("If-None-Match"), tag) {
+	if etag.Matches(r.Header.Get("If-None-Match"), tag) {
 		h.Del("Content-Encoding")
 		w.WriteHeader(http.StatusNotModified)
 		return
@@ -324,16 +325,6 @@ func acceptsGzip(header string) bool {
 			q, found := strings.CutPrefix(strings.TrimSpace(weight), "q=")
 			v, err := strconv.ParseFloat(q, 64)
 			return !found || err != nil || v > 0
-		}
-	}
-	return false
-}
-
-// matches is the weak comparison of If-None-Match (RFC 9110 §13.1.2).
-func matches(header, tag string) bool {
-	for field := range strings.SplitSeq(header, ",") {
-		if f := strings.TrimSpace(field); f == "*" || strings.TrimPrefix(f, "W/") == tag {
-			return true
 		}
 	}
 	return false

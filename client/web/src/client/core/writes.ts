@@ -7,7 +7,7 @@ export class Writes {
 
   /** record notes the ETag of a command's response. It ignores tags that are not sequence numbers. */
   record(room: string, etag: string | null): void {
-    const seq = Number(/^(?:W\/)?"(\d{1,15})"$/.exec(etag ?? "")?.[1]); // a proxy may have made the tag weak
+    const seq = Number(/^(?:W\/)?"(\d{1,15})(?:-\w+)?"$/.exec(etag ?? "")?.[1]); // a compressing proxy makes the tag weak, or appends its coding
     if (room === "" || !seq) return;
     const latest = Math.max(seq, this.#latest.get(room) ?? 0);
     this.#latest.delete(room);
