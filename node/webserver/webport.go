@@ -7,7 +7,9 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 
+	"rotunda/internal/weburl"
 	"rotunda/node/config"
 	"rotunda/node/media/portmux"
 	"rotunda/node/media/turn"
@@ -31,7 +33,7 @@ func (s *server) newWebPort() webPort {
 	p := webPort{relay: turn.New(s.Media)}
 	if host, port := PublicTLS(s.Node); port != 0 {
 		p.relays = whip.Relays{URLs: []string{"turns:" + net.JoinHostPort(host, strconv.Itoa(int(port))) + "?transport=tcp"}, Secret: p.relay.Secret()}
-		secure.GetCertificate = withDefaultName(secure.GetCertificate, host)
+		secure.GetCertificate = withDefaultNames(secure.GetCertificate, host, weburl.Hostname(s.Node.HTTP.PublicURL))
 	}
 	p.mux = portmux.New(portmux.Config{Listener: s.Listen(secure), TLS: secure, ICE: s.Media.ServeTCP, TURN: p.relay.Serve, HTTP2: s.connections.countHTTP2})
 	p.listener = p.mux
@@ -76,11 +78,25 @@ func PublicTLS(cfg config.Config) (host string, port uint16) {
 
 type getCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 
-// withDefaultName returns the certificate for name to clients that send no SNI, as some TURN clients do.
-func withDefaultName(get getCertificate, name string) getCertificate {
+// withDefaultNames returns the certificate for the node's own name to clients that send no SNI, as some TURN clients do. A CDN or a load
+// balancer may send a name of its own. It gets the certificate for the public name, or for the node's name if there is none.
+func withDefaultNames(get getCertificate, own, public string) getCertificate {
 	return func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-		named := *hello
-		named.ServerName = cmp.Or(hello.ServerName, name)
-		return get(&named)
+		named := func(name string) (*tls.Certificate, error) {
+			renamed := *hello
+			renamed.ServerName = name
+			return get(&renamed)
+		}
+		asked := cmp.Or(hello.ServerName, own)
+		c, err := named(asked)
+		if err == nil || strings.EqualFold(asked, own) || strings.EqualFold(asked, public) {
+			return c, err
+		}
+		for _, name := range []string{public, own} {
+			if c, err := named(name); err == nil {
+				return c, nil
+			}
+		}
+		return nil, err
 	}
 }
