@@ -224,6 +224,12 @@ func NetworksSnippet(t *testing.T, language string) string {
 	return snippetOf(t, "networks.md", language)
 }
 
+// CDNSnippet returns the code block of a language in docs/operate/large-event.md.
+func CDNSnippet(t *testing.T, language string) string {
+	t.Helper()
+	return snippetOf(t, "large-event.md", language)
+}
+
 // snippetOf returns the first code block of a language in a page of docs/operate.
 func snippetOf(t *testing.T, name, language string) string {
 	t.Helper()
