@@ -22,10 +22,10 @@ const (
 	replyMargin = 50 * time.Millisecond
 )
 
-// isCrowdCommand reports whether hundreds of listeners may send cmd at once: raising or lowering a hand.
+// isCrowdCommand reports whether hundreds of listeners may send cmd at once: raising or lowering a hand, or entering with a link.
 func isCrowdCommand(cmd room.Command) bool {
 	switch cmd.(type) {
-	case room.Request, room.Withdraw:
+	case room.Request, room.Withdraw, room.Enter:
 		return true
 	}
 	return false

@@ -14,7 +14,7 @@ import (
 	"rotunda/internal/wait"
 )
 
-// Nodes forward crowd commands (raising or lowering a hand) to the room's home. If each node appended these commands
+// Nodes forward crowd commands (see isCrowdCommand) to the room's home. If each node appended these commands
 // itself, most appends would conflict and need a retry.
 
 const (
@@ -26,7 +26,7 @@ const (
 	forwardTimeout, forwardBackoff = 3 * time.Second, 10 * time.Second
 )
 
-// forwardRequest asks a room's home to commit crowd commands (raising or lowering a hand).
+// forwardRequest asks a room's home to commit crowd commands (see isCrowdCommand).
 type forwardRequest struct {
 	Version  int               `json:"v"`
 	Room     rotunda.RoomID    `json:"room"`
@@ -36,8 +36,9 @@ type forwardRequest struct {
 // forwardedCommand is one command of a forwardRequest.
 type forwardedCommand struct {
 	Actor     room.Actor     `json:"actor"`
-	Request   *room.Request  `json:"request,omitempty"` // exactly one of Request and Withdraw is set
+	Request   *room.Request  `json:"request,omitempty"` // exactly one of Request, Withdraw and Enter is set
 	Withdraw  *room.Withdraw `json:"withdraw,omitempty"`
+	Enter     *room.Enter    `json:"enter,omitempty"`
 	IDPrefix  string         `json:"once"`         // prefix of the IDs of the command's events
 	RequestID string         `json:"of,omitempty"` // ID of the API request that sent the command
 }
@@ -49,6 +50,8 @@ func newForwardedCommand(p *pendingCommand) forwardedCommand {
 		c.Request = &cmd
 	case room.Withdraw:
 		c.Withdraw = &cmd
+	case room.Enter:
+		c.Enter = &cmd
 	}
 	return c
 }
@@ -60,6 +63,8 @@ func (c forwardedCommand) command() room.Command {
 		return *c.Request
 	case c.Withdraw != nil:
 		return *c.Withdraw
+	case c.Enter != nil:
+		return *c.Enter
 	}
 	return nil
 }

@@ -104,13 +104,21 @@ func (r *Registry) Refused(c token.Claims) error {
 
 // Admits returns nil if h may enter a private room. A client that the room does not admit gets control.ErrUnknownRoom,
 // so that it cannot tell whether the room exists. Admits does not check the token.
-func (r *Registry) Admits(s *room.State, h Holder) error {
+func (r *Registry) Admits(s *room.State, h Holder) error { return r.admits(s, h, r.BannedHolder) }
+
+// holderCheck returns the result of BannedHolder. A caller that checks many leases avoids repeating that work.
+type holderCheck func(*room.State) rotunda.UserID
+
+func (r *Registry) admits(s *room.State, h Holder, bannedHolder holderCheck) error {
 	if !s.ID.Private() {
 		return nil
 	}
 	v := h.Visitor
 	if issuer := s.LinkIssuer(v); issuer != "" && r.Banned(s, issuer) {
 		v.Proof = "" // a mesh-wide or host-wide ban may not be in this room's log
+	}
+	if v.Proof != "" && !s.Entered(v.User, v.Proof) && bannedHolder(s) != "" {
+		v.Proof = "" // the links are retired, although the room's log does not say so yet
 	}
 	v.Uninvited = r.Banned(s, s.Inviter(v.User))
 	if !s.Admits(v) {
@@ -128,6 +136,24 @@ func Cacheable(s *room.State) bool {
 // Banned reports whether a user is banned from a room, from all rooms of its host, or from the mesh.
 func (r *Registry) Banned(s *room.State, u rotunda.UserID) bool {
 	return u != "" && (s.Banned(u) || r.control.Barred(s.Owner(), u) || r.people.Banned(u))
+}
+
+// BannedHolder returns a user who holds a current link of the room and is banned from the mesh or from all of the owner's rooms, or "".
+func (r *Registry) BannedHolder(s *room.State) rotunda.UserID {
+	if !s.HasEntrants() {
+		return ""
+	}
+	for u := range r.control.BarredBy(s.Owner()) {
+		if s.HoldsLink(u) {
+			return u
+		}
+	}
+	for u := range r.people.AllBans {
+		if s.HoldsLink(u) {
+			return u
+		}
+	}
+	return ""
 }
 
 // RoomBan returns a *room.BanError if the holder of a token is banned from a room or from all rooms of its host. The bans of earlier
@@ -153,7 +179,7 @@ func (r *Registry) banError(s *room.State, h Holder) error {
 }
 
 // check returns an error if the lease is not valid in a state of its room. s is nil if the lease has no room.
-func (l *Lease) check(s *room.State) error {
+func (l *Lease) check(s *room.State, bannedHolder holderCheck) error {
 	r, h := l.registry, l.request.Holder
 	if h.Claims.User != "" {
 		if err := r.Refused(h.Claims); err != nil {
@@ -179,7 +205,7 @@ func (l *Lease) check(s *room.State) error {
 	if l.request.Transport == Internal {
 		return nil
 	}
-	return r.Admits(s, h)
+	return r.admits(s, h, bannedHolder)
 }
 
 // affects reports whether a change can end a lease.
@@ -191,7 +217,7 @@ func (l *Lease) Lost(c control.Change) error {
 	if c.State.Seq < l.opened || !affects(c) {
 		return nil
 	}
-	return l.check(c.State)
+	return l.check(c.State, func(*room.State) rotunda.UserID { return "" }) // Run handles the bans from outside the room
 }
 
 // Actor is the person of a token, as one who acts in room. The error wraps token.ErrWrongRoom. An operator's token makes

@@ -81,7 +81,7 @@ func (r *Registry) Open(s *room.State, q Request) (*Lease, error) {
 		l.room, l.opened, l.removed = s.ID, s.Seq, removal.At
 	}
 	// Register before checking, so that a concurrent change is not missed.
-	if err := l.check(r.add(l, s)); err != nil {
+	if err := l.check(r.add(l, s), r.BannedHolder); err != nil {
 		l.Close()
 		return nil, err
 	}
@@ -158,8 +158,15 @@ func (r *Registry) Run(ctx context.Context) error {
 		case <-r.control.BarredChanged():
 		case <-r.trustChange:
 		}
+		holders := map[*room.State]rotunda.UserID{}
+		bannedHolder := func(s *room.State) rotunda.UserID {
+			if _, known := holders[s]; !known {
+				holders[s] = r.BannedHolder(s)
+			}
+			return holders[s]
+		}
 		for l, s := range r.affected(changes) {
-			if err := l.check(s); err != nil {
+			if err := l.check(s, bannedHolder); err != nil {
 				l.lose(Loss{Err: err})
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/access"
 	"rotunda/control/auth/token"
+	"rotunda/control/people"
 	"rotunda/control/room"
 )
 
@@ -45,6 +46,9 @@ func (a *Router) admit(ctx context.Context, op *Operation, id rotunda.RoomID, wi
 	if errors.Is(stale, control.ErrUnavailable) && (err != nil || !in.runsRoom && !a.cfg.Access.Holds(id, in.Claims.User)) {
 		return ctx, admission{}, stale
 	}
+	if stale == nil {
+		a.trackLinks(ctx, op, id, in.Visitor)
+	}
 	return ctx, in, err
 }
 
@@ -53,6 +57,10 @@ func (a *Router) admitLocally(ctx context.Context, op *Operation, id rotunda.Roo
 	in.room, in.Visitor.Proof = id, room.KeyProof(with.key)
 	if with.presented {
 		c, err := a.authenticate(ctx, op, id, with.token)
+		if errors.Is(err, people.ErrBanned) { // the request shows that a banned user holds the link
+			c, _ = a.keys.Load().Keyring.CheckInRoom(a.cfg.Now(), with.token)
+			in.Visitor.User = c.User
+		}
 		if err != nil {
 			return in, err
 		}
@@ -88,9 +96,7 @@ func VisitorWith(c token.Claims, id rotunda.RoomID, proof string) room.Visitor {
 	if c.Via != "" && c.Via != token.ViaUser {
 		proof = c.Via
 	}
-	return room.Visitor{
-		User: c.User, SignedIn: !IsGuest(c.User), Ticket: c.Room == id && c.Via == "" || c.Operator, Proof: proof, GuestSince: c.GuestCreated(),
-	}
+	return room.Visitor{User: c.User, SignedIn: !IsGuest(c.User), Ticket: c.Room == id && c.Via == "" || c.Operator, Proof: proof}
 }
 
 // withoutKey removes the invitation key from the query. The pipeline has already read it, and operations reject parameters

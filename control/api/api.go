@@ -160,7 +160,7 @@ func ClaimsOf(ctx context.Context) token.Claims {
 // API is the HTTP API of one node: a Router with the routes of all extensions.
 type API struct {
 	*Router
-	sweptBans map[rotunda.UserID]string // the bans that scheduled rooms were checked for; owned by RemoveBanned
+	sweptBans map[room.Bar]bool // the bans that rooms which are not live were checked for; owned by RemoveBanned
 }
 
 // OptionalClaims returns the claims of the request's token, on a route that does not require one.

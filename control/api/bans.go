@@ -4,35 +4,34 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"slices"
 
 	"rotunda"
 	"rotunda/control/room"
 )
 
-// RemoveBanned removes the users who are banned from the mesh from the stages and queues of the rooms whose home is
-// this node. Every node calls it periodically, so it also covers rooms that are restricted to regions, rooms that start
-// after the ban, and removals that failed before. Calls must not overlap.
+// RemoveBanned applies the bans that are not in a room's log to the rooms whose home is this node. It retires the links that banned
+// users hold, and removes users who are banned from the mesh from stages and queues. Every node calls it periodically, so it also
+// covers rooms that are restricted to regions, rooms that start after the ban, and changes that failed before. Calls must not overlap.
 func (a *API) RemoveBanned(ctx context.Context) {
-	reasons := map[rotunda.UserID]string{}
+	reasons, bans := map[rotunda.UserID]string{}, map[room.Bar]bool{}
 	for u, b := range a.cfg.People.AllBans {
-		reasons[u] = b.Reason
+		reasons[u], bans[room.Bar{User: u}] = b.Reason, true
 	}
-	if len(reasons) == 0 {
-		return
+	for b := range a.cfg.Control.AllBarred {
+		bans[b] = true
 	}
-	live, scheduled := a.cfg.Control.List(room.Live), a.cfg.Control.List(room.Scheduled)
-	rooms := slices.Clone(live.Entries())
-	if !maps.Equal(reasons, a.sweptBans) { // scheduled rooms are not loaded, so they are checked only after a new ban
-		a.sweptBans = reasons
-		rooms = append(rooms, scheduled.Entries()...)
+	rooms := a.cfg.Control.List(room.Live)
+	if !maps.Equal(bans, a.sweptBans) { // other rooms are not loaded, so they are checked only after a new ban
+		a.sweptBans, rooms = bans, a.cfg.Control.List("")
 	}
-	for _, e := range rooms {
-		if e.Home != a.cfg.Self.ID || e.State == room.Scheduled && e.Speakers < 2 {
+	for _, e := range rooms.Entries() {
+		private := e.Visibility == room.Private
+		affected := e.State == room.Live || e.State == room.Scheduled && (private || e.Speakers > 1) || private && e.Series != ""
+		if len(bans) == 0 || e.Home != a.cfg.Self.ID || !affected {
 			continue
 		}
 		err := a.removeBannedFrom(ctx, e.ID, reasons)
-		if err != nil && e.State == room.Scheduled {
+		if err != nil && e.State != room.Live {
 			a.sweptBans = nil
 		}
 		if err != nil && !errors.Is(err, room.ErrEnded) && ctx.Err() == nil && a.cfg.Control.Available() {
@@ -41,9 +40,12 @@ func (a *API) RemoveBanned(ctx context.Context) {
 	}
 }
 
-// removeBannedFrom removes the users in reasons, which maps each banned user to the reason, from one room.
+// removeBannedFrom removes the users in reasons, which maps each banned user to the reason, from one room, and retires its links if needed.
 func (a *API) removeBannedFrom(ctx context.Context, id rotunda.RoomID, reasons map[rotunda.UserID]string) error {
 	s, err := a.cfg.Control.Get(ctx, id)
+	if err == nil {
+		err = a.retireLinks(ctx, s)
+	}
 	if err != nil || s.Phase == room.Ended {
 		return err
 	}

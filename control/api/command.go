@@ -50,8 +50,8 @@ func (a *Router) execute(ctx context.Context, op *Operation, id rotunda.RoomID, 
 	if err != nil {
 		return nil, err
 	}
-	if _, takes := cmd.(room.TakeLink); takes && a.cfg.Access.Banned(s, s.Issuer(room.SpeakerLinkKey)) {
-		return nil, fmt.Errorf("the link's creator is banned: %w", room.ErrForbidden)
+	if _, takes := cmd.(room.TakeLink); takes && (a.cfg.Access.Banned(s, s.Issuer(room.SpeakerLinkKey)) || a.cfg.Access.BannedHolder(s) != "") {
+		return nil, fmt.Errorf("a ban has ended the speaker link; ask a host for a new one: %w", room.ErrForbidden)
 	}
 	if edit, ok := cmd.(room.Edit); ok {
 		if err := a.CheckPolicy(edit.Policy); err != nil {

@@ -92,7 +92,7 @@ func (a *Router) MintDownloadToken(ctx context.Context, id rotunda.RoomID, lifet
 	caller, v := ClaimsOf(ctx), access.VisitorOf(ctx)
 	c := token.Claims{
 		User: caller.User, Room: id, Role: caller.Role, Manage: caller.Administers(id), ID: caller.ID, Issued: caller.Issued,
-		Expires: a.derivedExpiry(caller, lifetime), FromOperator: caller.Operator, GuestSince: caller.GuestCreated(),
+		Expires: a.derivedExpiry(caller, lifetime), FromOperator: caller.Operator,
 	}
 	if id.Private() && !v.Ticket {
 		c.Via = cmp.Or(v.Proof, token.ViaUser)

@@ -4,7 +4,6 @@ import (
 	"crypto/subtle"
 	"fmt"
 	"slices"
-	"time"
 
 	"rotunda"
 )
@@ -62,8 +61,6 @@ type Visitor struct {
 	SignedIn bool           // the user is not a guest
 	Ticket   bool           // the token names this room or is an operator token
 	Proof    string         // the KeyProof of the key of an invitation link or the speaker link
-	// GuestSince is when the user's guest identity was created, in whole seconds. It is zero if the user is not a guest.
-	GuestSince time.Time
 	// Uninvited is set if the user's pending invitation must not admit them, because its issuer is banned.
 	Uninvited bool
 	// Inspecting is set for an operator who listens in through the operator API. The room's lock does not apply to them.
@@ -167,7 +164,7 @@ type ViewAdmission struct {
 	SignedIn bool             `json:"signedIn" doc:"Whether every signed-in user may enter." example:"false"`
 	Members  []rotunda.UserID `json:"members" nullable:"false" doc:"The users who may enter." example:"[\"ada\"]"`
 	Link     string           `json:"link" doc:"The SHA-256 of the invitation link's key, in base64url. Empty if there is no link." example:""`
-	Retired  bool             `json:"retired,omitempty" doc:"Whether a link that a ban has ended still admits the users from before that ban." example:"true"`
+	Retired  bool             `json:"retired,omitempty" doc:"Whether a link that a ban has ended still admits the users who had entered with it." example:"true"`
 }
 
 // viewAdmission adds the visibility to v. For the host and co-hosts of a private room, it also adds who may enter.

@@ -25,6 +25,7 @@ func (s *State) Apply(e Event) {
 	s.trackIssues(e)
 	s.trackStandIn(e)
 	s.trackOpenings(e)
+	s.trackEntrants(e)
 	s.trackOutages(e)
 	if e.ChangesOnlyQueue() || s.Recording.Since.IsZero() && e.Type != EventRecording { // spare most events two passes over the stage
 		s.applyRoom(e)

@@ -77,6 +77,8 @@ func TestCredentialsOutlastOtherChanges(t *testing.T) {
 // A ban retires the links at once, whether it is a sanction or was decided while the log was unavailable.
 func TestEveryBanRetiresLinks(t *testing.T) {
 	s := cohostIssues(t, 1)
+	s = restoredAfter(t, s, "node", Enter{"bob", s.Admission.Link})
+	s = restoredAfter(t, s, "node", Enter{"bob", s.Link.Proof})
 	now := s.CreatedAt.Add(time.Minute)
 	facts, err := s.Restrict(now, Actor{User: "ada"}, Remove{User: "eve", Ban: true})
 	if err != nil || len(facts) != 1 {
@@ -89,10 +91,10 @@ func TestEveryBanRetiresLinks(t *testing.T) {
 		"sanction": restoredAfter(t, strict, "ada", Warn{User: "eve", Reason: "Spam"}),
 	} {
 		for _, hash := range []string{s.Admission.Link, s.Link.Proof} {
-			anonymous, newcomer := Visitor{Proof: hash}, Visitor{Proof: hash, User: "g_new", GuestSince: now.Add(time.Hour)}
-			known := Visitor{Proof: hash, User: "g_old", GuestSince: s.CreatedAt.Add(-time.Hour)}
+			anonymous, newcomer := Visitor{Proof: hash}, Visitor{Proof: hash, User: "cyd"}
+			known := Visitor{Proof: hash, User: "bob"}
 			if after.Admits(anonymous) || after.Admits(newcomer) || !after.Admits(known) {
-				t.Errorf("%s: admits %v without a token, %v a new guest, %v an earlier one", name, after.Admits(anonymous), after.Admits(newcomer), after.Admits(known))
+				t.Errorf("%s: admits %v without a token, %v a stranger, %v an entrant", name, after.Admits(anonymous), after.Admits(newcomer), after.Admits(known))
 			}
 		}
 	}

@@ -94,7 +94,7 @@ func (d *draft) admit(cmd Command) error {
 // settled commands make sense in a room that is over: most of them are carried out by its end already.
 func settled(cmd Command) bool {
 	switch cmd.(type) {
-	case End, Erase, CompleteOccurrence, FollowLinks, SetAdmission, CloseLink, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, MarkRecordingReady, MarkAttendanceReady, WithdrawConsent, AddWithdrawalKey, Speaking,
+	case End, Erase, CompleteOccurrence, FollowLinks, Enter, RetireLinks, SetAdmission, CloseLink, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, MarkRecordingReady, MarkAttendanceReady, WithdrawConsent, AddWithdrawalKey, Speaking,
 		ReportRun, KeepRecording, RemoveQuestion, ClosePoll, RemovePoll:
 		return true
 	}

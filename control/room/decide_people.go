@@ -337,7 +337,7 @@ func (c Remove) decide(d *draft) error {
 	}
 	d.emit(e)
 	if !before.Ban || extends {
-		d.retireLinks(c.User)
+		d.retireLinks(c.User, d.removed.of(c.User))
 	}
 	return nil
 }

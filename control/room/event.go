@@ -228,6 +228,7 @@ type Event struct {
 	PollTotals *PollTotals `json:"pollTotals,omitempty"`
 
 	Admission *Admission `json:"admission,omitempty"`
+	Entrants  Entrants   `json:"entrants,omitempty"` // added to the room's; the event of Enter is an EventSettled
 	Series    *Series    `json:"series,omitempty"`
 	Captions  *Captions  `json:"captions,omitempty"`
 	Setup     Setup      `json:"setup,omitzero"`
@@ -291,7 +292,7 @@ const EventWithheld EventType = "withheld"
 // that something happened (EventWithheld, with Seq and At). An empty u is somebody of whom nothing is known.
 func (e Event) For(s *State, u rotunda.UserID) Event {
 	e.Series = nil // its seed is secret
-	e.Network, e.GuestSince = "", time.Time{}
+	e.Network, e.GuestSince, e.Entrants = "", time.Time{}, nil
 	e.Counted, e.Run, e.Position = false, nil, 0
 	if e.Captions != nil {
 		public := *e.Captions

@@ -77,7 +77,7 @@ func (c Warn) decide(d *draft) error {
 	case policy.Sanction != SanctionMute || !on:
 		ban := policy.Sanction == SanctionBan && d.bans() < BansMax
 		d.emit(Event{Type: EventRemoved, User: c.User, Name: name, Ban: ban, Reason: reason})
-		d.retireLinks(c.User)
+		d.retireLinks(c.User, d.removed.of(c.User))
 	case !p.Muted:
 		d.emit(Event{Type: EventMuted, User: c.User, Reason: reason})
 	}

@@ -102,11 +102,11 @@ func (d *draft) adoptEnd(e Event) {
 	}
 }
 
-// adoptRetirement retires a private room's links after an offline ban.
+// adoptRetirement retires the links after an offline ban.
 func (d *draft) adoptRetirement(ban Event) {
 	first := len(d.events)
 	d.now = ban.At
-	d.retireLinks(ban.User)
+	d.retireLinks(ban.User, d.removed.of(ban.User))
 	for i := first; i < len(d.events); i++ {
 		d.events[i].ID, d.events[i].Fact = ban.ID+"l"+strconv.Itoa(i-first), true
 		d.adopt(d.events[i].ID)

@@ -50,8 +50,10 @@ type ViewQueue struct {
 	Place    int                            `json:"place,omitempty"`
 }
 
-// ChangesOnlyQueue reports whether e changes only the speaker queue, that is, the [ViewQueue] part of a view.
-func (e Event) ChangesOnlyQueue() bool { return e.Type == EventRequested || e.Type == EventWithdrawn }
+// ChangesOnlyQueue reports whether e changes at most the speaker queue, that is, the [ViewQueue] part of a view.
+func (e Event) ChangesOnlyQueue() bool {
+	return e.Type == EventRequested || e.Type == EventWithdrawn || e.Type == EventSettled && len(e.Entrants) > 0
+}
 
 func (s *State) listed(r Reader) int {
 	switch {
@@ -100,7 +102,7 @@ func (s *State) QueueStep(e Event, after *State, r Reader) (was, is ViewQueue, s
 	if e.Type == EventRequested {
 		place = after.queue.n
 	}
-	if e.User != r.User && place > s.listed(r) {
+	if e.Type == EventSettled || e.User != r.User && place > s.listed(r) {
 		return ViewQueue{Seq: s.Seq, Queue: s.Wait()}, ViewQueue{Seq: after.Seq, Queue: after.Wait()}, false
 	}
 	return s.queueFor(r), after.queueFor(r), true

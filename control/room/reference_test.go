@@ -109,7 +109,7 @@ var eventDocs = []struct {
 		{EventUnbanned, "`user` may join the room again."},
 		{EventReported, "A user or the room was reported. Only the operator sees the event."},
 		{EventSettled, "A decision made while the control log was unavailable had no effect by the time it was written. " +
-			"It also follows a speaker's turn in a recorded room, when their node has counted the audio."},
+			"It also follows a speaker's turn in a recorded room, when their node has counted the audio, and a user's first use of a private room's link."},
 	}},
 	{"Media and presence", []eventDoc{
 		{EventPublished, "`user` started sending audio."},

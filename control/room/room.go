@@ -147,6 +147,7 @@ type State struct {
 	backstageUntil time.Time // when the backstage closes; zero: it is closed. Use Backstage, which also checks the phase
 	handoffs       handoffs
 	opened         openings
+	entrants       *tree[entrant]
 	titles         titles
 	issues         map[Credential]issue // never changed in place
 }

@@ -144,6 +144,7 @@ func (s *State) NextOccurrence(now time.Time, gone func(u rotunda.UserID, since 
 	in := &inheritance{series: series, setup: s.Setup, policy: d.Policy, admission: own.Admission, cohosts: s.inheritedCohosts(d.Policy, gone)}
 	in.bans = s.inheritedBans(min(InheritedBansMax, inheritedUsersMax-len(in.cohosts)))
 	in.inheritLink(s)
+	in.entrants = s.entrantsOf(append(in.admission.links(), in.cohostLink))
 	return host, Create{
 		Title: d.Title, Description: d.Description, Rules: d.Rules, Mode: d.Mode, Tags: d.Tags, Language: d.Language, StartsAt: &start,
 		Askers: d.Askers, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Origin: s.Origin, Admission: SetAdmission{Visibility: new(s.Visibility())},
@@ -157,6 +158,7 @@ type inheritance struct {
 	setup     Setup
 	policy    Policy
 	admission Admission
+	entrants  Entrants
 	bans      []Event
 	cohosts   []Event
 
@@ -180,7 +182,7 @@ func (s *State) inheritedBans(limit int) []Event {
 // joinSeries adds the events that make a newly created room an occurrence of a series, if it is one.
 func (c Create) joinSeries(d *draft) error {
 	if c.inherited != nil {
-		d.emitAsNode(Event{Type: EventSeries, Series: &c.inherited.series})
+		d.emitAsNode(Event{Type: EventSeries, Series: &c.inherited.series, Entrants: c.inherited.entrants})
 		for _, ban := range c.inherited.bans {
 			d.emitAsNode(ban)
 		}

@@ -90,6 +90,7 @@ type snapshot struct {
 	Issues map[Credential]issue   `json:"issues,omitempty"`
 
 	Admission Admission                  `json:"admission,omitzero"`
+	Entrants  Entrants                   `json:"entrants,omitempty"`
 	Recording Recording                  `json:"recording,omitzero"`
 	Agreed    map[rotunda.UserID]Consent `json:"agreed,omitempty"`
 }
@@ -126,7 +127,7 @@ func (s *State) Encode() ([]byte, error) {
 		Setup: s.Setup, Attendance: s.Attendance, Captions: s.Captions, Interpretation: s.Interpretation,
 		Series: s.Series, Admission: s.Admission, Recording: s.Recording, Agreed: s.agreed, BackstageUntil: s.backstageUntil, Handoffs: s.handoffs, Bots: s.bots,
 		Issues: s.issues, Edges: s.Edges, Questions: s.Questions, Polls: s.Polls, StandIn: s.StandIn, Opened: s.opened, Titles: s.titles,
-		RaidSince: s.RaidSince, Exempted: s.exempted, Origin: s.Origin, OperatorEnd: s.OperatorEnd,
+		RaidSince: s.RaidSince, Exempted: s.exempted, Origin: s.Origin, OperatorEnd: s.OperatorEnd, Entrants: s.allEntrants(),
 	}
 	for u, v := range s.voices {
 		out.Voices[u] = snapshotVoice{v.ssrc, v.epoch, v.left, v.talk.Spoke, v.talk.Turns, v.talk.Held, v.name, v.bot, v.device, v.network, v.silenced}
@@ -165,6 +166,7 @@ func Decode(b []byte) (*State, error) {
 		issues: in.Issues, Edges: in.Edges, Questions: in.Questions, Polls: in.Polls, StandIn: in.StandIn, opened: in.Opened, titles: in.Titles,
 		RaidSince: in.RaidSince, exempted: in.Exempted, Origin: in.Origin, OperatorEnd: in.OperatorEnd,
 	}
+	s.addEntrants(in.Entrants)
 	for u, v := range in.Voices {
 		put(&s.voices, u, voice{
 			ssrc: v.SSRC, epoch: v.Epoch, left: v.Left, name: v.Name, bot: v.Bot, device: v.Device, talk: Talk{Spoke: v.Spoke, Turns: v.Turns, Held: v.Held},

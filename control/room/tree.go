@@ -6,7 +6,7 @@ import (
 	"rotunda"
 )
 
-// ofUser is an item of a tree. A tree has at most one item for each user.
+// ofUser is an item of a tree. A tree has few items for each user, usually one.
 type ofUser interface{ user() rotunda.UserID }
 
 // tree is an immutable treap. A change copies only the path from the root, so that each version of a long list takes little time

@@ -29,6 +29,11 @@ func TestBanRetiresLinks(t *testing.T) {
 		n.want(200, "PUT", path+"/speaker-link", ada, `{"key":"`+stageKey+`"}`)
 		eve, banned := n.newGuest("Eve")
 		_, known := n.newGuest("Bob")
+		_, older := n.newGuest("Eve")
+		for _, key := range []string{firstKey, stageKey} {
+			n.want(200, "GET", path+"?key="+key, known, "")
+			n.want(200, "GET", path+"?key="+key, banned, "")
+		}
 		time.Sleep(time.Second)
 		n.want(200, "DELETE", path+"/participants/"+eve, ada, `{}`)
 		n.want(200, "GET", path+"?key="+firstKey, "", "") // a removal is no ban
@@ -42,6 +47,8 @@ func TestBanRetiresLinks(t *testing.T) {
 		for _, key := range []string{firstKey, stageKey} {
 			n.want(404, "GET", path+"?key="+key, "", "")
 			n.want(404, "GET", path+"?key="+key, again, "")
+			n.want(404, "GET", path+"?key="+key, older, "")
+			n.want(404, "GET", path+"?key="+key, bearer(t, "account", nil), "")
 			n.want(403, "GET", path+"?key="+key, banned, "")
 			n.want(200, "GET", path+"?key="+key, known, "")
 		}
@@ -80,12 +87,15 @@ func TestLinksEndInAllOccurrences(t *testing.T) {
 		rooms := series()
 		eve, banned := n.newGuest("Eve")
 		_, known := n.newGuest("Bob")
-		time.Sleep(time.Second)
+		_, stranger := n.newGuest("Cyd")
+		want(200, rooms[:1], firstKey, known) // one occurrence is enough
+		want(200, rooms, firstKey, banned)
 		n.want(200, "DELETE", rooms[2]+"/participants/"+eve, ada, `{"ban":true}`)
 		synctest.Wait()
 		want(404, rooms[:2], firstKey, banned)
 		rooms = append(rooms, n.skip(rooms[2], ada))
 		want(404, rooms, firstKey, "")
+		want(404, rooms, firstKey, stranger)
 		want(200, rooms, firstKey, known)
 		n.want(200, "PATCH", rooms[3]+"/admission", ada, `{"key":""}`)
 		want(404, rooms, firstKey, known)

@@ -76,8 +76,6 @@ type reminder struct {
 	SignedIn bool    `json:"signedIn,omitempty"`
 	Link     string  `json:"link,omitempty"` // hash of the invitation link's key
 	Ticket   *ticket `json:"ticket,omitempty"`
-
-	GuestSince time.Time `json:"guestSince,omitzero"` // see room.Visitor
 }
 
 // ticket describes a token that admits its holder to a room.
@@ -89,7 +87,6 @@ type ticket struct {
 
 func newReminder(now time.Time, s *room.State, c token.Claims, v room.Visitor) reminder {
 	r := reminder{Until: max(now.UnixMilli(), s.Details.StartsAt.UnixMilli()) + reminderGrace.Milliseconds(), SignedIn: v.SignedIn, Link: v.Proof}
-	r.GuestSince = v.GuestSince
 	if v.Ticket {
 		r.Ticket = &ticket{ID: c.ID, Issued: c.Issued, Expires: c.Expires}
 	}
@@ -100,7 +97,7 @@ func newReminder(now time.Time, s *room.State, c token.Claims, v room.Visitor) r
 func (n *Notifier) admitted(s *room.State, u rotunda.UserID, r reminder) bool {
 	t := r.Ticket
 	valid := t != nil && n.cfg.Now().Before(t.Expires) && n.cfg.People.Refused(token.Claims{User: u, ID: t.ID, Issued: t.Issued}) == nil
-	return s.Admits(room.Visitor{User: u, SignedIn: r.SignedIn, Ticket: valid, Proof: r.Link, GuestSince: r.GuestSince})
+	return s.Admits(room.Visitor{User: u, SignedIn: r.SignedIn, Ticket: valid, Proof: r.Link})
 }
 
 // decodeRecord decodes a row. A missing or unreadable row results in an empty record, so that it is replaced by the next

@@ -71,6 +71,9 @@ func (s *scene) named() []*holder {
 
 func isNamed(c credential) bool { return c != linkOnly && c != captionURL && c != bystander }
 
+// namedOrLinkOnly selects the holders that lose access if the named ones are banned, because one of those has used the link.
+func namedOrLinkOnly(c credential) bool { return isNamed(c) || c == linkOnly }
+
 // members returns the JSON list of the holders with the given credentials.
 func (s *scene) members(kinds ...credential) string {
 	var users []rotunda.UserID
@@ -131,17 +134,17 @@ var (
 var losses = []loss{
 	{name: "removed", byHost: true, hits: isNamed, in: []place{liveRoom}, mayReturn: true, apply: eachNamed(func(s *scene, h *holder) { remove(s, s.live, h.id(), `{}`) })},
 	{
-		name: "banned from the room", byHost: true, hits: func(c credential) bool { return isNamed(c) || c == linkOnly }, in: []place{liveRoom},
+		name: "banned from the room", byHost: true, hits: namedOrLinkOnly, in: []place{liveRoom},
 		apply: eachNamed(func(s *scene, h *holder) { remove(s, s.live, h.id(), `{"ban":true}`) }),
 	},
 	{name: "another user banned", hits: only(linkOnly), in: []place{liveRoom}, apply: func(s *scene) { remove(s, s.live, "mallory", `{"ban":true}`) }},
-	{name: "banned in another room of the host", byHost: true, hits: isNamed, in: bothRooms, apply: func(s *scene) {
+	{name: "banned in another room of the host", byHost: true, hits: namedOrLinkOnly, in: bothRooms, apply: func(s *scene) {
 		other := s.host.CreateRoom()
 		for _, h := range s.named() {
 			remove(s, other, h.id(), `{"ban":true,"everywhere":true}`)
 		}
 	}},
-	{name: "banned from the mesh", hits: isNamed, in: everywhere, apply: eachNamed(func(s *scene, h *holder) { banFromMesh(s, h.id()) })},
+	{name: "banned from the mesh", hits: namedOrLinkOnly, in: everywhere, apply: eachNamed(func(s *scene, h *holder) { banFromMesh(s, h.id()) })},
 	{name: "all tokens revoked", hits: isNamed, in: everywhere, apply: eachNamed(func(s *scene, h *holder) {
 		s.operator.Expect(http.StatusNoContent, "POST", "/v1/operator/revocations", fmt.Sprintf(`{"user":%q}`, h.id()))
 	})},

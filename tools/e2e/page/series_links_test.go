@@ -51,7 +51,7 @@ func TestPageSeriesLinks(t *testing.T) {
 	speech.Wait(e2e.Patience)
 
 	host.Call("DELETE", "/v1/rooms/"+second+"/participants/eve", `{"ban":true}`, http.StatusOK, nil)
-	ada.sees("no longer admit new or anonymous listeners")
+	ada.sees("A ban ended the room")
 	ada.press("Share")
 	ada.until("has a new link", fmt.Sprintf(`(l => l?.includes("#key=") && !l.includes(%q))(document.querySelector(".link-text")?.textContent)`, key), e2e.Patience)
 	ada.screen("link-after-ban")

@@ -1,0 +1,112 @@
+package routes
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+)
+
+// wideBans are the bans that cover a private room of ada, and are not in its log.
+var wideBans = map[string]func(n *node, ada, user string){
+	"host": func(n *node, ada, user string) {
+		other := n.want(201, "POST", "/v1/rooms", ada, `{"title":"Other"}`).header.Get("Location")
+		n.want(200, "DELETE", other+"/participants/"+user, ada, `{"everywhere":true}`)
+	},
+	"mesh": func(n *node, _, user string) {
+		if err := n.people.Ban(n.t.Context(), "olga", rotunda.UserID(user), ""); err != nil {
+			n.t.Fatal(err)
+		}
+	},
+}
+
+func eachWideBan(t *testing.T, test func(t *testing.T, n *node, ada string, ban func(user string))) {
+	for name, ban := range wideBans {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n, ada := newNode(t, "n1", new(eventlog.Memory), nil), bearer(t, "ada", nil)
+				synctest.Wait()
+				test(t, n, ada, func(user string) { ban(n, ada, user) })
+			})
+		})
+	}
+}
+
+func TestWideBanRetiresTheLinksThatItsUserHeld(t *testing.T) {
+	eachWideBan(t, func(t *testing.T, n *node, ada string, ban func(string)) {
+		eve, banned := n.newGuest("Eve")
+		_, known := n.newGuest("Bob")
+		_, stranger := n.newGuest("Eve")
+		var rooms []string
+		for range 3 {
+			rooms = append(rooms, n.want(201, "POST", "/v1/rooms", ada, `{"title":"T",`+privateRoom+`}`).header.Get("Location"))
+		}
+		live, ended, unvisited := rooms[0], rooms[1], rooms[2]
+		for _, path := range []string{live, ended} {
+			n.want(200, "GET", path+"?key="+firstKey, banned, "")
+			n.want(200, "GET", path+"?key="+firstKey, known, "")
+		}
+		n.want(200, "POST", ended+"/end", ada, "")
+		ban(eve)
+		for _, path := range []string{live, ended} {
+			n.want(404, "GET", path+"?key="+firstKey, stranger, "")
+			n.want(404, "GET", path+"?key="+firstKey, stranger, "") // the first attempt was no entry
+			n.want(404, "GET", path+"?key="+firstKey, "", "")
+			n.want(200, "GET", path+"?key="+firstKey, known, "")
+			if a := n.want(200, "GET", path, ada, ""); at(a.body, "revoked", "invitationLink", "ban") != true {
+				t.Errorf("the host is not notified: %s", a.raw)
+			}
+			n.want(200, "PATCH", path+"/admission", ada, `{"key":"`+secondKey+`"}`)
+			n.want(200, "GET", path+"?key="+secondKey, "", "")
+		}
+		n.want(200, "GET", unvisited+"?key="+firstKey, "", "")
+		n.want(403, "GET", unvisited+"?key="+firstKey, banned, "") // now the room knows that she has the link
+		n.want(404, "GET", unvisited+"?key="+firstKey, "", "")
+	})
+}
+
+func TestWideBanRetiresTheLinkOfAllOccurrences(t *testing.T) {
+	eachWideBan(t, func(t *testing.T, n *node, ada string, ban func(string)) {
+		eve, banned := n.newGuest("Eve")
+		_, known := n.newGuest("Bob")
+		first := n.want(201, "POST", "/v1/rooms", ada, `{`+weeklyRoom+`,`+privateRoom+`}`).header.Get("Location")
+		second := n.skip(first, ada)
+		n.want(200, "GET", second+"?key="+firstKey, banned, "")
+		n.want(200, "GET", second+"?key="+firstKey, known, "")
+		third := n.skip(second, ada)
+		ban(eve)
+		n.api.RemoveBanned(t.Context())
+		synctest.Wait()
+		for _, path := range []string{first, second, third, n.skip(third, ada)} {
+			n.want(404, "GET", path+"?key="+firstKey, "", "")
+			n.want(200, "GET", path+"?key="+firstKey, known, "")
+		}
+	})
+}
+
+func TestWideBanEndsTheSpeakerLinkThatItsUserTook(t *testing.T) {
+	eachWideBan(t, func(t *testing.T, n *node, ada string, ban func(string)) {
+		eve, banned := n.newGuest("Eve")
+		_, again := n.newGuest("Eve")
+		path, key := n.want(201, "POST", "/v1/rooms", ada, `{"title":"T"}`).header.Get("Location")+"/speaker-link", `{"key":"`+stageKey+`"}`
+		n.want(200, "PUT", path, ada, key)
+		n.want(200, "POST", path, banned, key)
+		ban(eve)
+		n.want(403, "POST", path, again, key)
+	})
+}
+
+func TestLinkEndsWhenABannedUserPresentsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, ada := newNode(t, "n1", new(eventlog.Memory), nil), bearer(t, "ada", nil)
+		synctest.Wait()
+		eve, banned := n.newGuest("Eve")
+		path := n.want(201, "POST", "/v1/rooms", ada, `{"title":"T",`+privateRoom+`}`).header.Get("Location")
+		n.want(200, "DELETE", path+"/participants/"+eve, ada, `{"ban":true}`)
+		n.want(200, "PATCH", path+"/admission", ada, `{"key":"`+secondKey+`"}`)
+		n.want(200, "GET", path+"?key="+secondKey, "", "")
+		n.want(403, "GET", path+"?key="+secondKey, banned, "")
+		n.want(404, "GET", path+"?key="+secondKey, "", "")
+	})
+}
