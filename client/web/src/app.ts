@@ -22,6 +22,7 @@ import { Profiles } from "./client/room/profiles.ts";
 import { renewGuest, renewing, watchingRevocation } from "./client/room/renewal.ts";
 import type { Session } from "./client/room/session.ts";
 import { loadSettings } from "./client/room/settings.ts";
+import { clearStored, whenCleared } from "./client/room/storage.ts";
 import type { Language } from "./text/catalogue.ts";
 import { explain } from "./text/explain.ts";
 import { hostLinkPrefix, linkExpiry } from "./text/link-expiry.ts";
@@ -99,10 +100,19 @@ export class App {
     });
     this.api = this.#apiFor(() => this.state.value.identity);
     this.profiles = new Profiles(this.api);
+    whenCleared.add(() => {
+      this.background.stop();
+      this.names.clear();
+      import("./notifications.ts").then((part) => part.notificationsOf(this), () => undefined); // after a failure, the next visit deletes the follows
+    });
     this.#arrive();
     void this.#knock();
     window.addEventListener("popstate", ({ state }) => this.back.popped(state) || this.#arrive());
-    window.addEventListener("storage", ({ key }) => key === signedOutKey && location.reload());
+    window.addEventListener("storage", ({ key }) => {
+      if (key !== signedOutKey) return;
+      clearStored([], true);
+      location.reload();
+    });
     document.addEventListener("visibilitychange", () => document.hidden || this.cdn || this.#checkName());
     this.profiles.store.subscribe(() => this.#adoptName());
     chosenElsewhere((next) => void this.attempt(() => this.#speakHere(next)));
@@ -166,9 +176,9 @@ export class App {
     const before = this.#identities.load(null, null);
     return (this.#resuming ??= renewGuest(before?.name)
       .then((guest) => {
-        if (this.#identities.load(null, null)?.user !== before?.user || (before && !isGuest(before.user))) return; // another user has signed in
-        if (guest) this.#identities.keep(guest);
-        else if (guest === null && before) this.#signedOutElsewhere();
+        if (this.#identities.load(null, null)?.user !== before?.user || (this.owner && !isGuest(this.owner))) return; // another user has signed in
+        if (guest) this.#identities.keep(guest, this.state.value.place.room);
+        else if (guest === null && this.owner) this.#signedOutElsewhere();
         else if ((before && expired(before.token, this.clock.now))) this.#identities.drop(null);
         const { place, identity: shown, visit } = this.state.value;
         const identity = this.#identities.load(place.room, this.clock.now);
@@ -205,8 +215,13 @@ export class App {
 
   /** become signs the page in as another user. */
   become(identity: Identity): void {
-    this.#identities.keep(identity);
+    this.#identities.keep(identity, this.state.value.place.room);
     this.state.set({ identity });
+  }
+
+  /** owner is the user whose data the browser stores, or "". */
+  get owner(): string {
+    return this.#identities.owner;
   }
 
   /** keyTo returns what admits this browser to a private room: the link for speakers while it is in use, or the invitation. */
@@ -318,7 +333,7 @@ export class App {
     this.state.set({ identity: undefined });
   }
 
-  /** signOut is like forget, and also deletes the user's name and keys from the browser. */
+  /** signOut is like forget, and also deletes everything that the browser stores about the user. */
   signOut(): void {
     this.#identities.signOut();
     this.state.set({ identity: undefined });
@@ -334,7 +349,10 @@ export class App {
     try {
       if (name === "" || account) return false; // nobody becomes a guest, or leaves the room to sign in, without being asked
       const guest = await renewGuest();
-      if (guest === null) return false; // a guest who was signed out must enter a name
+      if (guest === null) {
+        this.#signedOutElsewhere();
+        return false; // a guest who was signed out must enter a name
+      }
       if (guest) this.become(guest);
       else await this.identify(name);
       return true;
@@ -446,8 +464,10 @@ export class App {
   async #signedIn(): Promise<void> {
     try {
       const identity = await this.api.signedIn();
+      const named = { ...identity, name: identity.name || text.name.unnamed };
+      this.#identities.keep(named, this.state.value.place.room);
       this.#identities.unnamed = identity.name ? null : identity.user;
-      this.become({ ...identity, name: identity.name || text.name.unnamed });
+      this.state.set({ identity: named });
       if (identity.name) this.note(text.name.signedIn({ name: identity.name }));
       else this.state.set({ askName: true });
     } catch {

@@ -18,14 +18,17 @@ export function notificationsOf(app: App): Notifications {
 
   let language = "";
   let user = "";
+  let owner: string | undefined;
+  let cleared = Promise.resolve();
   const update = () => {
     const { identity, language: next } = app.state.value;
     if (next !== language) void storage.update((saved) => ({ ...saved, language: next, product: productName() ?? "Rotunda" }));
     language = next;
+    if (owner !== app.owner) cleared = created.forgetOthers((owner = app.owner)).catch(() => undefined); // the next visit tries again
     if (!identity) user = "";
     if (!identity || identity.user === user || claimsOf(identity.token).room !== "") return; // a personal link is valid only in its room
     user = identity.user;
-    created.refresh(identity).catch(() => (user = "")); // the cached lists stay, and the next change of state tries again
+    cleared.then(() => created.refresh(identity)).catch(() => (user = "")); // the cached lists stay, and the next change of state tries again
   };
   update();
   app.state.subscribe(update);

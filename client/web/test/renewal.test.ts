@@ -3,6 +3,7 @@ import { afterEach, describe, mock, test } from "node:test";
 import { transferLinkOf, transferOf } from "../src/client/core/account.ts";
 import { Identities } from "../src/client/room/identity.ts";
 import { renewGuest, renewing } from "../src/client/room/renewal.ts";
+import { readStored, store } from "../src/client/room/storage.ts";
 
 const part = (value: unknown) => Buffer.from(JSON.stringify(value)).toString("base64url");
 const tokenOf = (sub: string, exp: number) => `${part({})}.${part({ sub, exp })}.x`;
@@ -56,6 +57,31 @@ describe("a guest's token", () => {
     assert.equal(await renewGuest("Ada"), null);
     assert.equal(await renewGuest("Ada"), undefined);
   });
+});
+
+test("all stored values go with their user, except the settings of the device", () => {
+  const identities = new Identities();
+  const personal = ["rotunda.invitation.p1", "rotunda.link.p1", "rotunda.identity.p1", "rotunda.recovery.g_ada", "rotunda.added-later"];
+  const left = () => [...personal, "rotunda.invitation.open", "rotunda.language"].filter((key) => readStored(key) !== null);
+  const ada = { user: "g_ada", name: "Ada", token: valid };
+  const fill = () => {
+    identities.signOut();
+    for (const key of [...personal, "rotunda.invitation.open", "rotunda.language"]) store(key, "1");
+    identities.keep(ada);
+    identities.drop(null); // her token has expired
+    identities.keep(ada);
+    assert.equal(left().length, personal.length + 2);
+  };
+  fill();
+  identities.keep({ ...ada, user: "g_bob" }, "open");
+  assert.deepEqual(left(), ["rotunda.invitation.open", "rotunda.language"]);
+  fill();
+  identities.drop(null);
+  identities.accept(null, tokenOf("h_cyd", 10));
+  assert.deepEqual(left(), ["rotunda.language"]);
+  fill();
+  identities.signOut();
+  assert.deepEqual([left(), identities.owner], [["rotunda.language"], ""]);
 });
 
 test("a transfer link survives a chat app's punctuation", () => {

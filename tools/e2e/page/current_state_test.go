@@ -270,7 +270,7 @@ func TestPageBeforeAndAfter(t *testing.T) {
 	p.open(node)
 	p.press("edit your profile")
 	p.pressInDialog("Delete profile")
-	p.sees("Your scheduled rooms are cancelled")
+	p.sees("Your replays are unpublished, your scheduled rooms are cancelled")
 	p.picture("delete-profile")
 	p.pressInDialog("Delete permanently")
 	p.sees("Your profile was deleted.")

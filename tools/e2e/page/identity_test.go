@@ -77,8 +77,10 @@ func TestPageGuestIdentity(t *testing.T) {
 	if phone.storedGuest(url).User == user || strings.Contains(phone.location(), "#") {
 		t.Errorf("opening the link signed the phone in, or left the token in %s", phone.location())
 	}
+	phone.run(`localStorage.setItem("rotunda.invitation.bobs", "key"), true`)
 	phone.press("Sign in")
 	phone.sees("You are signed in as Ada.")
+	phone.until("keeps nothing of Bob", `!/Bob|bobs/.test(JSON.stringify(localStorage))`, e2e.Patience)
 	phone.run(expireStoredToken)
 	phone.open(link)
 	phone.press("Start room")
@@ -90,6 +92,11 @@ func TestPageGuestIdentity(t *testing.T) {
 	phone.sees("This link is no longer valid")
 
 	phone.storedGuest(url).Call("PATCH", "/v1/profile", `{"name":"Augusta"}`, http.StatusOK, nil)
+	phone.storedGuest(url).Call("PUT", "/v1/following/hosts/marker", "", http.StatusOK, nil)
+	phone.open(url + "/")
+	phone.until("has loaded the lobby", `!!document.querySelector("button.who")`, e2e.Patience)
+	phone.until("has stored whom Ada follows", storedFollows+`.includes("marker")`, e2e.Patience)
+	phone.open(url + "/v1/door")
 	ada.open(url + "/")
 	ada.until("has the name from her other device", `document.querySelector("button.who")?.textContent.includes("Augusta")`, e2e.Patience)
 	ada.run(`localStorage.setItem("rotunda.invitation.room", "key"), true`)
@@ -106,7 +113,13 @@ func TestPageGuestIdentity(t *testing.T) {
 	phone.run(expireStoredToken)
 	phone.open(url + "/")
 	phone.until("is signed out too", `!localStorage.getItem("rotunda.identity")`, e2e.Patience)
+	phone.until("has deleted whom Ada follows", `/"hosts":\[\]/.test(`+storedFollows+`)`, e2e.Patience)
 }
+
+// storedFollows starts a read of the record in IndexedDB, and evaluates to the result of the previous read.
+const storedFollows = `(indexedDB.open("rotunda.following").onsuccess = ({ target: { result: db } }) => {
+	db.transaction("following").objectStore("following").get("saved").onsuccess = ({ target }) => (window.testFollows = JSON.stringify(target.result));
+}, window.testFollows ?? "")`
 
 // A listener goes from a room to its host's page and keeps hearing the room.
 func TestPageHostProfile(t *testing.T) {

@@ -107,10 +107,14 @@ export class Notifications {
     else if (saved.endpoint !== undefined && changes === this.#changes) await this.#unsubscribe();
   }
 
-  /** forget ends this browser's subscription and clears the cache. The push service then reports the subscription as gone. */
-  async forget(): Promise<void> {
+  /** forgetOthers clears the cache and ends this browser's subscription, unless they belong to owner. The push service then reports it as gone. */
+  async forgetOthers(owner: string): Promise<void> {
+    const { user } = await storage.load();
+    if (!user || user === owner) return;
+    this.#changes++;
+    showFollowing(await storage.update((saved) => ({ ...saved, hosts: [], rooms: [], token: "" }))); // first, because the push service may not respond
     await this.#unsubscribe();
-    showFollowing(await storage.update((saved) => ({ ...saved, hosts: [], rooms: [], user: "", token: "" })));
+    await storage.update((saved) => (saved.user === user ? { ...saved, user: "" } : saved));
   }
 
   async #unsubscribe(): Promise<void> {

@@ -1,13 +1,12 @@
 import type { Identity } from "../core/api.ts";
 import { claimsOf, isGuest } from "../core/api.ts";
-import { deleteStored, readStored, store } from "./storage.ts";
+import { clearStored, readStored, store } from "./storage.ts";
 
 const key = "rotunda.identity";
 const nameKey = "rotunda.name";
 const unnamedKey = "rotunda.unnamed";
-/** The stored values that belong to the user and not to the device. */
-const personal = /^rotunda\.(identity|name|unnamed|invitation|link|key|polls|reports)(\.|$)/;
-/** The value of this key changes at each sign-out, which notifies the browser's other tabs. */
+const ownerKey = "rotunda.owner";
+/** The value of this key changes whenever the browser's user leaves, which notifies the other tabs. */
 export const signedOutKey = "rotunda.signedOut";
 
 /** accountPrefix starts the ID of a user who has signed in at the identity provider. */
@@ -34,6 +33,9 @@ export function requireLogin(): void {
 /**
  * Identities keeps who this person is, across visits. A token that came in a room's link belongs to that room alone and goes
  * before the general one there. Storage may be forbidden (private windows); then it lasts as long as the page.
+ *
+ * Everything that the browser stores belongs to its owner, the user of the general identity. It is deleted when that user signs out or
+ * another one signs in. The first owner inherits what was stored without one.
  */
 export class Identities {
   /**
@@ -45,8 +47,14 @@ export class Identities {
     return (room !== null && this.#read(`${key}.${room}`, now)) || this.#read(key, now) || undefined;
   }
 
-  /** keep remembers a guest. */
-  keep(identity: Identity): void {
+  /** owner is the user whose data the browser stores, even after their token has expired. It is "" if there is none. */
+  get owner(): string {
+    return readStored(ownerKey) ?? this.#read(key, null)?.user ?? "";
+  }
+
+  /** keep stores the general identity. If it replaces another user, only the keys of the open room stay. */
+  keep(identity: Identity, room: string | null = null): void {
+    this.#own(identity.user, room);
     store(key, JSON.stringify(identity));
     store(nameKey, identity.name);
   }
@@ -78,20 +86,31 @@ export class Identities {
     const { user, name } = claimsOf(token);
     if (user === "") return undefined;
     const identity = { user, name: name || user, token };
+    if (room === null) this.#own(user, null);
     store(room === null ? key : `${key}.${room}`, JSON.stringify(identity));
     return identity;
   }
 
   /** drop forgets an identity that a node no longer takes. The name stays, to be offered again. */
   drop(room: string | null): void {
+    this.#own(this.owner, null); // an earlier release stored no owner
     if (room !== null && readStored(`${key}.${room}`) !== null) store(`${key}.${room}`, null);
     else store(key, null);
   }
 
-  /** signOut deletes everything that the browser's next user must not have: tokens, the name, and the keys of private rooms. */
+  /** signOut deletes everything about the user. */
   signOut(): void {
-    deleteStored(personal);
+    this.#clear(null);
     requireLogin();
+  }
+
+  #own(user: string, room: string | null): void {
+    if (this.owner !== "" && this.owner !== user) this.#clear(room);
+    store(ownerKey, user || null);
+  }
+
+  #clear(room: string | null): void {
+    clearStored([`rotunda.invitation.${room}`, `rotunda.key.${room}`]);
     store(signedOutKey, String(Date.now()));
   }
 

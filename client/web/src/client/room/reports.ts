@@ -1,4 +1,5 @@
 import { Store } from "../core/store.ts";
+import { whenCleared } from "./storage.ts";
 
 /** A report that this browser sent and whose answer the user has not seen. */
 export interface SentReport {
@@ -21,6 +22,7 @@ function load(): SentReport[] {
 
 /** sentReports holds the reports that await an answer, across visits. */
 export const sentReports = new Store<{ reports: readonly SentReport[] }>({ reports: load() });
+whenCleared.add(() => sentReports.set({ reports: [] }));
 
 /** updateSentReports changes the list. It includes reports that other tabs have stored. */
 export function updateSentReports(change: (reports: readonly SentReport[]) => readonly SentReport[]): void {

@@ -25,14 +25,23 @@ export function store(key: string, value: string | null): boolean {
   }
 }
 
-/** deleteStored deletes the values whose keys match. */
-export function deleteStored(keys: RegExp): void {
-  for (const key of memory.keys()) if (keys.test(key)) memory.delete(key);
+/** This matches every key of ours except the settings of the device, so a new key belongs to the user by default. */
+const personal = /^rotunda\.(?!(language|microphone|captions|replay|browserOffered|nearest .*)$)/;
+
+/** whenCleared holds the functions that discard the user's data in memory, or in another store. */
+export const whenCleared = new Set<() => void>();
+
+/** clearStored deletes the user's values, except those with the given keys. With tabOnly, it leaves those that all tabs share. */
+export function clearStored(except: readonly string[], tabOnly = false): void {
+  const goes = (key: string) => personal.test(key) && !except.includes(key);
+  for (const key of memory.keys()) if (goes(key)) memory.delete(key);
   try {
-    for (const storage of [localStorage, sessionStorage]) for (const key of Object.keys(storage)) if (keys.test(key)) storage.removeItem(key);
+    const stores = tabOnly ? [sessionStorage] : [localStorage, sessionStorage];
+    for (const storage of stores) for (const key of Object.keys(storage).filter(goes)) storage.removeItem(key);
   } catch {
     // the browser stores nothing
   }
+  for (const discard of whenCleared) discard();
 }
 
 /** storedKeys returns the keys of all values that outlast the page. */

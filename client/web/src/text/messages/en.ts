@@ -119,8 +119,8 @@ export default {
     fixed: "On stage and in the queue, others see the name and photo that you arrived with.",
     delete: "Delete profile…",
     deleteTitle: "Delete your profile permanently?",
-    deleteLead: "Your name, photo, bio, recovery link and written questions are deleted, and your voice is removed from all recordings. Your scheduled rooms are cancelled, and all your devices are signed out. This cannot be undone.",
-    deleteStays: "Past rooms keep their title and the name that you used there. You can delete your own first, under Your rooms.",
+    deleteLead: "Your name, photo, bio, recovery link and written questions are deleted, and your voice is removed from all recordings. Your replays are unpublished, your scheduled rooms are cancelled, and all your devices are signed out. This cannot be undone.",
+    deleteStays: "Past rooms keep their title, but no longer show your name. You can delete your own first, under Your rooms.",
     deleted: "Your profile was deleted.",
   },
 

@@ -27,7 +27,7 @@ function RoomLink({ room, children }: { room: string; children: ComponentChildre
 /** LiveCard shows a live room. */
 export function LiveCard({ room }: { room: Summary }): JSX.Element {
   const now = useNow(30_000);
-  const host = room.hostName || room.host;
+  const host = room.hostName || text.name.unnamed;
   const since = ago(room.startedAt, now);
   const others = (room.speakers ?? 1) - 1;
   const { listeners = 0, faces = [] } = room;
@@ -68,7 +68,7 @@ export function LiveCard({ room }: { room: Summary }): JSX.Element {
 /** ComingCard shows a scheduled room. */
 export function ComingCard({ room }: { room: Summary }): JSX.Element {
   const now = useNow(30_000);
-  const host = room.hostName || room.host;
+  const host = room.hostName || text.name.unnamed;
   return (
     <>
       <RoomLink room={room.id}>
@@ -113,7 +113,7 @@ function PastCard({ room }: { room: Summary }): JSX.Element {
 }
 
 function EndedCard({ room, status, children }: { room: Summary; status: string; children?: ComponentChildren }): JSX.Element {
-  const host = room.hostName || room.host;
+  const host = room.hostName || text.name.unnamed;
   return (
     <RoomLink room={room.id}>
       <Avatar user={room.host} name={host} />

@@ -16,12 +16,14 @@ export { AttendanceDownload } from "./attendance.tsx";
 export { EndedQuestions } from "../questions/entry.tsx";
 export { NextRoom, ScheduleNext } from "./schedule-next.tsx";
 
-export const hostName = (view: View): string => view.participants[view.host]?.name || view.host;
+export const hostName = (view: View): string => view.participants[view.host]?.name || text.name.unnamed;
 
-/** EndedHost links to the host's page and offers to follow the host. */
-export function EndedHost({ view }: { view: View }): JSX.Element {
-  const name = hostName(view);
-  useApp().names.set(view.host, name); // for the host's page
+/** EndedHost links to the host's page and offers to follow the host. A deleted host has neither a name nor a page. */
+export function EndedHost({ view }: { view: View }): JSX.Element | null {
+  const { names } = useApp();
+  const name = view.participants[view.host]?.name;
+  if (!name) return null;
+  names.set(view.host, name); // for the host's page
   return (
     <div class="ended-host">
       <HostLink user={view.host} class="ended-host-link">

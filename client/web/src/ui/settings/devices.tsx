@@ -1,16 +1,13 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import type { App } from "../../app.ts";
 import type { Transfer } from "../../client/core/account.ts";
 import { createTransfer, signOut, signOutEverywhere, transferLinkOf } from "../../client/core/account.ts";
 import { claimsOf } from "../../client/core/api.ts";
 import { accountPrefix } from "../../client/room/identity.ts";
-import { notificationsOf } from "../../notifications.ts";
 import "../../style/devices.css";
 import { hostLinkPrefix } from "../../text/link-expiry.ts";
 import { text } from "../../text/text.ts";
 import { Dialog, Footer, GoBack } from "../shared/dialog.tsx";
-import { discardDrafts } from "../shared/draft.ts";
 import { ConfirmFooter } from "../shared/footers.tsx";
 import { useApp, useBusy, useCopy, useNow } from "../shared/hooks.ts";
 import { Copy } from "../shared/icons.tsx";
@@ -67,7 +64,7 @@ function TokenSignOut({ close }: { close: () => void }): JSX.Element {
   const leave = async (everywhere: boolean) => {
     if (everywhere) await app.api.request("POST", "/v1/profile/sign-out");
     await signOut().catch(() => undefined); // an earlier guest's cookie would sign the next user in as that guest
-    await forgetUser(app);
+    app.signOut();
     close();
     app.note(text.devices.signedOut);
   };
@@ -98,14 +95,14 @@ function GuestSignOut({ close }: { close: () => void }): JSX.Element {
   const [busy, run] = useBusy();
   const [failed, setFailed] = useState(false);
   const [saving, setSaving] = useState(false);
-  const forget = async () => {
-    await forgetUser(app);
+  const forget = () => {
+    app.signOut();
     close();
     if (!app.state.value.recoveryKey) app.note(text.devices.signedOut); // the dialog with the new link has the same message
   };
   const leave = async (everywhere?: string) => {
     await signOut(everywhere);
-    await forget();
+    forget();
   };
   const leaveAll = async () => {
     const user = app.state.value.identity?.user ?? "";
@@ -117,7 +114,7 @@ function GuestSignOut({ close }: { close: () => void }): JSX.Element {
       app.state.set({ recoveryKey: key });
     }
     await signOut().catch(() => undefined); // the cookie's token is already revoked
-    await forget();
+    forget();
   };
   if (saving)
     return (
@@ -147,14 +144,14 @@ function GuestSignOut({ close }: { close: () => void }): JSX.Element {
   );
 }
 
-/** DeleteProfileSheet says what deleting the profile removes, and then deletes it and signs out all devices. */
+/** DeleteProfileSheet says what the deletion of the user removes, and then deletes them. */
 export function DeleteProfileSheet({ close }: { close: () => void }): JSX.Element {
   const app = useApp();
   const [busy, run] = useBusy();
   const remove = async () => {
     await app.api.request("DELETE", "/v1/profile");
-    await signOut(app.state.value.identity?.token);
-    await forgetUser(app);
+    await signOut().catch(() => undefined); // the cookie's token is already revoked
+    app.signOut();
     close();
     app.go("/");
     app.note(text.profile.deleted);
@@ -166,12 +163,4 @@ export function DeleteProfileSheet({ close }: { close: () => void }): JSX.Elemen
       <ConfirmFooter danger busy={busy} label={text.gone.eraseConfirm} confirm={() => void run(remove)} cancel={close} />
     </Dialog>
   );
-}
-
-/** forgetUser removes everything about the user from this browser. */
-async function forgetUser(app: App): Promise<void> {
-  app.background.stop();
-  app.signOut();
-  discardDrafts();
-  await notificationsOf(app).forget();
 }

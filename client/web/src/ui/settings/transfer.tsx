@@ -37,7 +37,7 @@ export function TransferPage(): JSX.Element {
   const confirm = async () => {
     try {
       const guest = await redeemTransfer(transfer);
-      app.background.stop();
+      app.background.stop(); // it may be playing without an identity
       app.become(guest);
       history.replaceState(null, "", "/");
       if (recovers) lobbyOf(app).wanted.set({ tab: "mine" });

@@ -1,6 +1,8 @@
 import { useState } from "preact/hooks";
+import { whenCleared } from "../../client/room/storage.ts";
 
 const drafts = new Map<string, object>();
+whenCleared.add(() => drafts.clear());
 
 /**
  * useDraft holds all fields of a form, and keeps them when the form is closed and opened again. key names the form and what it is about.
@@ -19,9 +21,4 @@ export function useDraft<T extends object>(key: string, blank: () => T): [draft:
     render({});
   };
   return [current(), change, discard];
-}
-
-/** discardDrafts discards all drafts, so that the next user of a device does not see them. */
-export function discardDrafts(): void {
-  drafts.clear();
 }
