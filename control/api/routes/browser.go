@@ -25,7 +25,7 @@ const (
 	// A sign-out deletes it.
 	browserCookie = "rotunda_browser"
 	// refreshCookie holds a refresh token for the guest who is signed in. After a transfer, this is not the browser's
-	// own guest. After a sign-out, it holds a token that names the browser's former guests, so that their bans still apply.
+	// own guest. After a sign-out, it holds a token with the browser's former guests, so that their bans still apply.
 	refreshCookie = "rotunda_refresh"
 	// browserLife is how long the cookies and a guest's profile last after the guest's last visit.
 	browserLife = people.GuestTokenLifeMax
@@ -131,11 +131,13 @@ func (b browser) guests() token.Former {
 	return all.With(b.guest.User)
 }
 
-// checkNotBanned returns an error if any guest who has used the browser is banned from the mesh.
+// checkNotBanned returns an error if any guest who has used the browser is banned from the mesh. Only the guest who is signed in gets the reason.
 func (a *routes) checkNotBanned(b browser) error {
 	for _, u := range b.guests().Users() {
-		if err := a.cfg.People.CheckBan(u); err != nil {
+		if err := a.cfg.People.CheckBan(u); err != nil && u == b.guest.User {
 			return err
+		} else if err != nil {
+			return &people.BanError{Contact: a.cfg.People.Contact()}
 		}
 	}
 	return nil

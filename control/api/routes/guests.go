@@ -95,9 +95,9 @@ func (a *routes) registerGuests() {
 	}, a.renewGuest)
 	api.Register(a, api.Operation{
 		ID: "signOutGuest", Method: http.MethodDelete, Path: "/v1/guests/token", Tag: tag, Summary: "Sign a guest out of this browser",
-		About: "Removes the guest's identity from the browser, unless the guest is banned from the mesh. The browser's next guest is a new " +
+		About: "Removes the guest's identity from the browser. The browser's next guest is a new " +
 			"user, to whom the same bans apply. Bearer tokens remain valid until they expire.",
-		PerAddress: true, Status: http.StatusNoContent, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		PerAddress: true, Status: http.StatusNoContent,
 		Edge: api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
 	}, a.signOutGuest)
 	api.Register(a, api.Operation{
@@ -276,12 +276,9 @@ func (a *routes) renewGuest(ctx context.Context, in *renewGuestCall) (*renewGues
 
 func (a *routes) signOutGuest(ctx context.Context, in *cookieCall) (*signOutGuestResponse, error) {
 	b := a.browserOf(ctx, in.Cookies)
-	if err := a.cfg.People.CheckBan(b.guest.User); err != nil {
-		return nil, err
-	}
 	signedOut := "" // without a signing key, the node creates no guests either
 	if signer, former := a.Keys().Signer, b.guests(); signer != nil && former != "" {
-		c, err := a.newClaims(former.Users()[0], "")
+		c, err := a.newClaims(token.GuestPrefix+"signed-out", "")
 		if err != nil {
 			return nil, err
 		}

@@ -148,6 +148,9 @@ func (k *Keyring) check(now time.Time, raw string, audiences ...string) (Claims,
 		return Claims{}, claimError(now, c, err)
 	}
 	c.KeyID, _ = parsed.Header["kid"].(string)
+	if sealed, ok := decoded.MapClaims[formerClaim].(string); ok {
+		c.Former = openFormer(k.keys[c.KeyID], c, sealed)
+	}
 	if audiences[0] == AudienceDownload {
 		c.Via, _ = decoded.MapClaims["via"].(string)
 		c.FromOperator, _ = decoded.MapClaims["operator"].(bool)
@@ -246,7 +249,7 @@ func claims(decoded jwt.MapClaims) (c Claims, err error) {
 	if since, _ := decoded["guest_since"].(float64); since >= 1 && since <= secondsMax {
 		c.GuestSince = time.Unix(int64(since), 0).UTC()
 	}
-	former, _ := decoded["guest_former"].(string)
+	former, _ := decoded["guest_former"].(string) // the cookies of releases up to 0.9.0 have the list in plain text
 	c.Former = Former(former)
 	timestamp("nbf")
 	if err != nil {

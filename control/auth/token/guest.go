@@ -2,6 +2,10 @@ package token
 
 import (
 	"cmp"
+	"crypto/ed25519"
+	"crypto/sha3"
+	"crypto/subtle"
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,7 +23,7 @@ const (
 	Refresh GuestUse = "rotunda:refresh"
 	// Transfer is the audience of a transfer token, which another browser exchanges for a refresh token.
 	Transfer GuestUse = "rotunda:transfer"
-	// SignedOut is the audience of the token that replaces a refresh token at a sign-out. It grants nothing, and names the guests
+	// SignedOut is the audience of the token that replaces a refresh token at a sign-out. It grants nothing, and holds the guests
 	// whose bans still apply in that browser.
 	SignedOut GuestUse = "rotunda:signed-out"
 )
@@ -47,6 +51,30 @@ func (f Former) With(u rotunda.UserID) Former {
 // Without returns the list without u.
 func (f Former) Without(u rotunda.UserID) Former {
 	return Former(strings.Join(slices.DeleteFunc(strings.Fields(string(f)), func(each string) bool { return each == string(u) }), " "))
+}
+
+// formerClaim is the claim that holds a Former. It is encrypted, because a browser's next user can read their own tokens.
+const formerClaim = "guest_bans"
+
+// cryptFormer encrypts or decrypts the list in the token c, in place. The token's signature protects its integrity. The secret is the
+// verification key, which no route publishes: it is the only one that every node, including an edge, has for as long as the token is valid.
+func cryptFormer(key ed25519.PublicKey, c Claims, list []byte) []byte {
+	stream := sha3.SumSHAKE256(slices.Concat([]byte("rotunda former guests\n"), key, []byte(c.User+" "), []byte(c.ID)), len(list))
+	subtle.XORBytes(list, list, stream)
+	return list
+}
+
+func (f Former) seal(key ed25519.PublicKey, c Claims) string {
+	return base64.RawURLEncoding.EncodeToString(cryptFormer(key, c, []byte(f)))
+}
+
+// openFormer is the inverse of seal. It ignores a malformed value, because a back end may use the claim's name for something else.
+func openFormer(key ed25519.PublicKey, c Claims, sealed string) Former {
+	list, err := base64.RawURLEncoding.DecodeString(sealed)
+	if f := Former(cryptFormer(key, c, list)); err == nil && strings.HasPrefix(string(f), GuestPrefix) {
+		return f
+	}
+	return ""
 }
 
 // MintGuest signs a token for the given use.

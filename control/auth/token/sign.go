@@ -84,7 +84,7 @@ func (s *Signer) mintWith(c Claims, audience string, extra jwt.MapClaims) (strin
 		m["guest_since"] = c.GuestSince.Unix()
 	}
 	if c.Former != "" {
-		m["guest_former"] = string(c.Former)
+		m[formerClaim] = c.Former.seal(s.key.Public().(ed25519.PublicKey), c)
 	}
 	if !c.Issued.IsZero() {
 		m["iat"] = c.Issued.Unix()

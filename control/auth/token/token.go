@@ -13,7 +13,7 @@
 //	         role the highest role that the token allows    optional
 //	         bot  true if the holder is a bot               optional
 //	         guest_since when a guest was created           optional; see Claims.GuestCreated
-//	         guest_former earlier guests of the browser     optional; see Claims.Former
+//	         guest_bans   earlier guests, encrypted         optional; see Claims.Former
 //	         iat, nbf                                       optional; never more than Leeway ahead
 //
 // An optional claim that is null or an empty string is treated as absent.
