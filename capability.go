@@ -10,7 +10,10 @@ const (
 	// CapabilityMin is the capability of ReleaseMin. Gossip refuses a peer that has less.
 	CapabilityMin Capability = 16
 	// CapabilityCurrent is the capability of this version.
-	CapabilityCurrent Capability = 16
+	CapabilityCurrent Capability = 17
+
+	// CapabilityForget nodes know room.EventForgotten. An older node would write the name back into the summary of the room.
+	CapabilityForget Capability = 17
 )
 
 // ReleaseMin is the oldest release from which a rolling upgrade is supported.

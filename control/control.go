@@ -91,6 +91,8 @@ type Config struct {
 	// DeliveryPending reports whether any event of a room up to upTo still awaits delivery. That delays compaction, within
 	// limits. nil never delays it.
 	DeliveryPending func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool
+	// Deletions says which users have been deleted. nil means that none has.
+	Deletions Deletions
 	// UserGone reports whether a user is banned from the mesh, or has deleted their profile after the given time. Their
 	// recurring rooms then stop. nil means that no user is.
 	UserGone func(u rotunda.UserID, since time.Time) bool
@@ -242,8 +244,7 @@ func (c *Control) get(ctx context.Context, id rotunda.RoomID, first func(context
 	if err := first(ctx, f); err != nil {
 		return nil, err
 	}
-	s, _ := f.current()
-	return c.offline.over(id, s), nil
+	return c.offline.over(id, c.currentForReader(ctx, f)), nil
 }
 
 // Timeout scales a timeout for a call to the log by the log's distance. During an outage it does not, so that requests fail promptly.

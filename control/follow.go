@@ -99,7 +99,7 @@ func (c *Control) reader(ctx context.Context, id rotunda.RoomID, after uint64, f
 		return r, err
 	}
 	r.f = f
-	s, _ := f.current()
+	s := c.currentForReader(ctx, f)
 	if after > s.Seq { // from a node that was ahead of this one, or made up
 		rctx, cancel := context.WithTimeout(ctx, c.Timeout(commandMax))
 		err := c.followers.refresh(rctx, f)

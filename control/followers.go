@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -272,6 +273,13 @@ func (fs *followers) loaded(id rotunda.RoomID) *follower {
 		return nil
 	}
 	return f
+}
+
+// ids returns the rooms in the table, sorted.
+func (fs *followers) ids() []rotunda.RoomID {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	return slices.Sorted(maps.Keys(fs.rooms))
 }
 
 // peek returns the state of a room that is already loaded, or nil.

@@ -14,7 +14,7 @@ import (
 )
 
 // maintenance runs the background work on rooms: deadlines (tick.go), compaction (snapshot.go), retention
-// (retention.go, archive.go), recurring rooms (series.go) and audits of the streams that are not rooms (repair.go).
+// (retention.go, archive.go), recurring rooms (series.go), deleted users (deletion.go) and audits of the streams that are not rooms (repair.go).
 type maintenance struct {
 	c         *Control
 	cfg       *Config
@@ -53,6 +53,7 @@ func (m *maintenance) Run(ctx context.Context) error {
 	g.Go(func() error { return m.auditStreams(ctx) })
 	g.Go(func() error { return m.visit(ctx) })
 	g.Go(func() error { return m.runSeries(ctx) })
+	g.Go(func() error { return m.runDeletions(ctx) })
 	return g.Wait()
 }
 

@@ -255,6 +255,9 @@ func (m *maintenance) eraseIfExpired(ctx context.Context, id rotunda.RoomID) err
 	if m.wasErased(id) && !s.FullyErased() {
 		return m.c.Erase(ctx, id, room.Actor{System: true})
 	}
+	if len(m.c.pendingDeletions(s)) > 0 {
+		m.applyTo(ctx, id)
+	}
 	if err := errors.Join(m.unarchiveExpired(ctx, s), m.pruneRows(ctx, s)); err != nil {
 		return err
 	}

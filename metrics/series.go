@@ -31,7 +31,7 @@ var (
 		"decline", "repeat", "repeat_next", "link_open", "link_close", "captions", "caption_url", "caption_language", "language_add", "language_remove", "interpreter_assign", "interpreter_remove", "link_take", "role", "mute", "unmute", "mute_all", "warn", "remove", "unban", "report", "pin", "pin_approve", "pin_move", "unpin",
 		"unsilence", "exempt", "raid_start", "raid_end",
 		"question_show", "question_hide", "question_answer", "question_remove", "poll_open", "poll_count", "poll_close", "poll_hide", "poll_remove",
-		"record", "record_stop", "record_drop", "record_edit", "record_keep", "record_agree", "record_refuse", "attendance_ready",
+		"record", "record_stop", "record_drop", "record_edit", "record_keep", "record_agree", "record_refuse", "attendance_ready", "forget",
 		"rotate", "rotation_next", "rotation_extend", "rotation_stop", "publish", "unpublish", "claim", "present", "report_run", "absent", "bot",
 		"restart", "stand_by", "take_home", "hand_over",
 		"backstage_open", "backstage_close", "handoff_request", "handoff_accept", "handoff_decline", "handoff",

@@ -45,6 +45,9 @@ func (n *Node) openPeople(s *services) (err error) {
 	if err != nil {
 		return err
 	}
+	if !n.isEdge {
+		n.tasks.Start(n.hostLinks(s).Prune)
+	}
 	if s.signIn, err = openSignIn(n.cfg.OIDC, n.env.Network, n.dependencies, n.logger); s.signIn != nil {
 		n.tasks.Start(func(ctx context.Context) { n.dependencies.Monitor(ctx, s.signIn.Probe(), signInProbeEvery) })
 	}
@@ -95,7 +98,7 @@ func (s *services) removeBanned(ctx context.Context) error {
 // hostLinks returns the links of `rotunda invite --host`.
 func (n *Node) hostLinks(s *services) hostlink.Links {
 	return hostlink.Links{
-		Rows: s.log.Table(hostlink.Table), People: s.people, PublicURL: n.cfg.HTTP.Public(),
+		Rows: s.log.Table(hostlink.Table), People: s.people, PublicURL: n.cfg.HTTP.Public(), HasRooms: s.hasRooms,
 		Keys: func() (*token.Signer, []string) { k := n.settings.Load().keys; return k.signer, k.ids },
 	}
 }

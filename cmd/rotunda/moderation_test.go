@@ -78,8 +78,12 @@ func TestModerationFromATerminal(t *testing.T) {
 	awaitOutput(t, here, `createJoinToken .* region mars, valid for 90d`, "audit")
 	hostLink := awaitOutput(t, here, `(?s)^http\S+/#token=\S+\n.*invite revoke (host-\w+)`, "invite", "--host", "Grace Hopper")[1]
 	awaitOutput(t, there, `(?s)mars +active.*`+hostLink+` +- +active +\S+ +host +Grace Hopper\n`, "invite", "list")
-	awaitOutput(t, there, "^revoked "+hostLink, "invite", "revoke", hostLink)
+	awaitOutput(t, here, `#token=`, "invite", "--host", "grace hopper", "--renew")
+	awaitOutput(t, there, "(?s)^revoked "+hostLink+".*still has the link", "invite", "revoke", hostLink)
 	awaitOutput(t, here, hostLink+` +- +revoked`, "invite", "list")
+	awaitOutput(t, there, "^revoked all links of grace hopper", "hosts", "revoke", "Grace Hopper")
+	grace := awaitOutput(t, here, `(h_\w+) +grace hopper +revoked +0`, "hosts")[1]
+	awaitOutput(t, here, "deleted .*"+grace, "users", "delete", grace, "--yes")
 	awaitOutput(t, here, `(?m)voting +yes +yes$`, "log", "members")
 	if _, err := ada.Room(t.Context(), id); err != nil { // keeps the room loaded
 		t.Fatal(err)

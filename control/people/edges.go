@@ -11,6 +11,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/logstate"
+	"rotunda/internal/instant"
 )
 
 // Refusals is the part of the state that an edge needs to check tokens and nodes. It names no room, reason or operator.
@@ -18,7 +19,8 @@ type Refusals struct {
 	Banned    map[rotunda.UserID]time.Time `json:"banned,omitempty"`
 	Revoked   map[string]time.Time         `json:"revoked,omitempty"`
 	SignedOut map[rotunda.UserID]time.Time `json:"signedOut,omitempty"`
-	Deleted   map[rotunda.UserID]time.Time `json:"deleted,omitempty"` // profiles
+	Deleted   map[rotunda.UserID]time.Time `json:"deleted,omitempty"`   // profiles
+	Forgotten map[rotunda.UserID]time.Time `json:"forgotten,omitempty"` // users
 	Nodes     map[rotunda.NodeID]time.Time `json:"nodes,omitempty"`
 
 	SignOutsMoved    uint64    `json:"signOutsMoved,omitempty"`
@@ -58,6 +60,7 @@ func (s *Store) Refusals() Refusals {
 				r.Deleted[u] = logged.deletedAt(u)
 			}
 		}
+		r.Forgotten = maps.Clone(logged.Forgotten)
 		r.SignOutsMoved, r.LastMovedSignOut = logged.SignOutsMoved, logged.LastMovedSignOut
 	})
 	return r
@@ -79,12 +82,13 @@ func without[K comparable](a, b map[K]time.Time) (rest map[K]time.Time) {
 func (r Refusals) without(o Refusals) Refusals {
 	return Refusals{
 		Banned: without(r.Banned, o.Banned), Revoked: without(r.Revoked, o.Revoked), SignedOut: without(r.SignedOut, o.SignedOut),
-		Deleted: without(r.Deleted, o.Deleted), Nodes: without(r.Nodes, o.Nodes), SignOutsMoved: r.SignOutsMoved, LastMovedSignOut: r.LastMovedSignOut,
+		Deleted: without(r.Deleted, o.Deleted), Forgotten: without(r.Forgotten, o.Forgotten), Nodes: without(r.Nodes, o.Nodes),
+		SignOutsMoved: r.SignOutsMoved, LastMovedSignOut: r.LastMovedSignOut,
 	}
 }
 
 func (r Refusals) empty() bool {
-	return len(r.Banned)+len(r.Revoked)+len(r.SignedOut)+len(r.Deleted)+len(r.Nodes) == 0
+	return len(r.Banned)+len(r.Revoked)+len(r.SignedOut)+len(r.Deleted)+len(r.Forgotten)+len(r.Nodes) == 0
 }
 
 // Since returns the change from before to r, and whether there is any.
@@ -117,6 +121,10 @@ func (s *Store) ApplyRefusals(c RefusalChange) {
 		applyChange(st.Revoked, c.Removed.Revoked, c.Added.Revoked)
 		applyChange(st.SignedOut, c.Removed.SignedOut, c.Added.SignedOut)
 		applyChange(st.Cleared, c.Removed.Deleted, c.Added.Deleted)
+		applyChange(st.Forgotten, c.Removed.Forgotten, c.Added.Forgotten)
+		for _, at := range c.Added.Forgotten {
+			st.LastForgotten = instant.Later(st.LastForgotten, at)
+		}
 		applyChange(st.RevokedNodes, c.Removed.Nodes, c.Added.Nodes)
 		st.Facts, st.SignOutsMoved, st.LastMovedSignOut = facts+1, c.Added.SignOutsMoved, c.Added.LastMovedSignOut
 	})

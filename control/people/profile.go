@@ -133,7 +133,16 @@ func (s *Store) editInStream(ctx context.Context, id string, row profileRow, app
 	return *f.Profile, nil
 }
 
-// Forget deletes a user's profile. If by is that user, their recovery key and their recorded audio are also deleted.
+// Delete deletes the user u on the order of by, and revokes their tokens. The revocation comes last, so that u can repeat a request that
+// has failed. Errors: those of Forget and SignOut.
+func (s *Store) Delete(ctx context.Context, by, u rotunda.UserID) error {
+	if err := s.Forget(ctx, u, u); err != nil {
+		return err
+	}
+	return s.SignOut(ctx, by, u)
+}
+
+// Forget deletes a user's profile. If by is another user, that is all it does. If by is u, it is the first step of Delete.
 // Errors: ErrUnavailable, ErrUnknownOutcome.
 func (s *Store) Forget(ctx context.Context, by, u rotunda.UserID) error {
 	_, err := s.write(ctx, FactForgotten, func(st *State, now time.Time) (Fact, error) {
@@ -163,7 +172,7 @@ func (s *Store) Deleted(u rotunda.UserID) (at time.Time) {
 	return at
 }
 
-// Forgotten returns when u last deleted their profile, and when any user did. A time is zero if that is too long ago.
+// Forgotten returns when u was last deleted, and when any user was. A time is zero if that is too long ago.
 func (s *Store) Forgotten(u rotunda.UserID) (at, latest time.Time) {
 	s.stream.View(func(st *State) { at, latest = st.Forgotten[u], st.LastForgotten })
 	return at, latest

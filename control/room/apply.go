@@ -131,6 +131,8 @@ func (s *State) applyPeople(e Event) {
 		s.applyWarned(e)
 	case EventRemoved:
 		s.applyRemoved(e)
+	case EventForgotten:
+		s.applyForgotten(e)
 	case EventUnbanned:
 		s.removed.drop(e.User)
 	case EventPublished:

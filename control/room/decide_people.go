@@ -324,16 +324,9 @@ func (c Remove) decide(d *draft) error {
 		return fmt.Errorf("%d people are banned from all rooms of the host: %w", len(d.bars()), ErrFull)
 	}
 	if c.User == d.Host {
-		next := d.successors()
-		if len(next) == 0 {
-			d.emit(Event{Type: EventEnded, Reason: EndedHostRemoved})
+		if d.replaceHost(); d.Phase == Ended {
 			return nil
 		}
-		heir, there := d.heir()
-		if !there {
-			heir = next[0].User
-		}
-		d.succeed(heir, SuccessionRemoved)
 	}
 	d.emit(e)
 	if !before.Ban || extends {

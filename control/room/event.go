@@ -55,6 +55,8 @@ const (
 	EventUnbanned EventType = "unbanned"  // User
 	EventReported EventType = "reported"  // User (may be empty), Reason, Note
 
+	EventForgotten EventType = "forgotten" // User, Until = the time of the user's deletion
+
 	EventUnsilenced  EventType = "unsilenced"   // User
 	EventExempted    EventType = "exempted"     // User
 	EventUnexempted  EventType = "unexempted"   // User
@@ -125,7 +127,7 @@ func EventTypes() []EventType {
 		EventRequested, EventWithdrawn,
 		EventApproved, EventDenied, EventDeniedAll, EventInvited, EventAccepted, EventDeclined, EventAdmission, EventLinkOpened, EventLinkClosed, EventRole, EventClaimed,
 		EventSucceeded, EventMuted, EventUnmuted, EventMutedAll, EventWarned, EventRemoved, EventSettled, EventUnbanned, EventReported,
-		EventUnsilenced, EventExempted, EventUnexempted, EventRaidStarted, EventRaidEnded,
+		EventForgotten, EventUnsilenced, EventExempted, EventUnexempted, EventRaidStarted, EventRaidEnded,
 		EventPublished, EventUnpublished, EventHomed, EventStandby, EventPresent, EventAbsent, EventGone, EventHeld, EventSpoke,
 		EventBotConnected, EventBotDisconnected,
 		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordMeasured, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventAttendanceReady, EventCaptions,

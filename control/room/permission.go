@@ -43,6 +43,7 @@ var permissions = []Permission{
 	{"handoff_decline", Own, Own, Own, Any, Never, "users can cancel their own request; the host can also block later requests"},
 	{"handoff", Never, Never, Never, Any, Never, "ends the room; the other room's host must have accepted"},
 	{"erase", Never, Never, Never, Any, Any, "permanently deletes names and text; ends the room"},
+	{"forget", Never, Never, Never, Never, Any, "applies the deletion of a user; also after the end"},
 	{"edit", Never, Never, Any, Any, Never, "title, description, rules, mode, tags, language, who may ask, policy"},
 	{"repeat", Never, Never, Never, Any, Any, "sets or stops the schedule of a recurring room; only the owner changes a series, and a node can only stop it"},
 	{"repeat_next", Never, Never, Never, Never, Any, "links an ended room to its next occurrence"},

@@ -110,6 +110,7 @@ func commandOn(t *testing.T, name string, u rotunda.UserID) Command {
 		Unsilence{u}, Exempt{u, true}, StartRaid{}, EndRaid{},
 		Unban{u}, Report{User: u, Reason: "Spam"}, ProposePin{URL: "https://example.org"}, ApprovePin{"p1"}, MovePin{"p1", 1},
 		Record{}, StopRecording{}, DeleteRecording{}, EditRecording{}, AddRecordingCopy{Node: "n1"}, GiveConsent{}, WithdrawConsent{User: u}, MarkAttendanceReady{},
+		Forget{User: u},
 		SetCaptions{Recognizer: new(true)}, SetCaptionKey{linkKey}, AddCaptionLanguage{"en"},
 		ShowQuestion{}, HideQuestion{}, AnswerQuestion{}, RemoveQuestion{}, OpenPoll{}, CountPoll{}, ClosePoll{}, HidePoll{}, RemovePoll{},
 		AddLanguage{"es"}, RemoveLanguage{"es"}, AssignInterpreter{u, "es"}, RemoveInterpreter{u},

@@ -32,7 +32,7 @@ var exampleScenarios = [][]any{
 		step{"node", AddCaptionLanguage{"en"}},
 		"ada warn_publicly bob Loud", "ada record_stop", "ada end", "node record_ready",
 		step{"ada", EditRecording{Begins: new(time.Date(2026, 11, 23, 20, 0, 10, 0, time.UTC))}}, step{"node", MarkRecordingReady{Duration: 20, Seq: math.MaxUint64}},
-		step{"node", MarkAttendanceReady{}}, "ada erase",
+		step{"node", MarkAttendanceReady{}}, step{"node", Forget{User: "bob", DeletedAt: time.Date(2026, 11, 23, 21, 0, 0, 0, time.UTC)}}, "ada erase",
 	},
 	{
 		"ada schedule Tides", step{"ada", SetRepeat{Rule: Weekly, TimeZone: "Europe/Berlin", Seed: "the-seed-of-this-series"}},

@@ -34,7 +34,7 @@ const referenceIntro = "# Room events\n\n" +
 var afterTheEnd = []EventType{
 	EventSpoke, EventRecordReady, EventRecordMeasured, EventAttendanceReady, EventSeries, EventRecordKept, EventRecordEdited, EventRecordRefused, EventRecordKey, EventRecordDropped,
 	EventPollClosed, EventPollRemoved, EventQuestionRemoved, EventAdmission, EventLinkClosed, EventReported, EventUnbanned, EventSettled,
-	EventErased,
+	EventForgotten, EventErased,
 }
 
 const referenceAfterTheEnd = "\n## Events after the end\n\n" +
@@ -54,6 +54,7 @@ var eventDocs = []struct {
 		{EventCreated, "The room was created. `user` is its host. A room without a start time is live at once, and has no `started` event."},
 		{EventStarted, "A scheduled room went live."},
 		{EventEnded, "The room ended. `reason` says why, if a reason was given. `count` is as in `spoke`."},
+		{EventForgotten, "`user` was deleted, so the room no longer has their name and picture."},
 		{EventErased, "The room's names and text were erased."},
 		{EventEdited, "The room's details changed, such as its title, rules or policy."},
 		{EventRefreshed, "The room's topic was announced again for the `joined` listeners who arrived since the last time."},

@@ -135,6 +135,8 @@ type State struct {
 	audience []Heads  // changed by copying
 	adopted  []string // ids of the facts that came into the log last, the oldest first
 
+	forgotten []forgotten // the deletions of users that the room has applied, oldest first
+
 	asked      uint64        // requests so far
 	pinned     uint64        // pins so far
 	reports    int           // so far

@@ -51,6 +51,8 @@ type snapshot struct {
 	History []Revision       `json:"history,omitempty"`
 	Adopted []string         `json:"adopted,omitempty"`
 
+	Forgotten []forgotten `json:"forgotten,omitempty"`
+
 	Audience []Heads `json:"audience,omitempty"`
 	Totals   Totals  `json:"totals,omitzero"`
 
@@ -127,7 +129,7 @@ func (s *State) Encode() ([]byte, error) {
 		Setup: s.Setup, Attendance: s.Attendance, Captions: s.Captions, Interpretation: s.Interpretation,
 		Series: s.Series, Admission: s.Admission, Recording: s.Recording, Agreed: s.agreed, BackstageUntil: s.backstageUntil, Handoffs: s.handoffs, Bots: s.bots,
 		Issues: s.issues, Edges: s.Edges, Questions: s.Questions, Polls: s.Polls, StandIn: s.StandIn, Opened: s.opened, Titles: s.titles,
-		RaidSince: s.RaidSince, Exempted: s.exempted, Origin: s.Origin, OperatorEnd: s.OperatorEnd, Entrants: s.allEntrants(),
+		RaidSince: s.RaidSince, Exempted: s.exempted, Origin: s.Origin, OperatorEnd: s.OperatorEnd, Entrants: s.allEntrants(), Forgotten: s.forgotten,
 	}
 	for u, v := range s.voices {
 		out.Voices[u] = snapshotVoice{v.ssrc, v.epoch, v.left, v.talk.Spoke, v.talk.Turns, v.talk.Held, v.name, v.bot, v.device, v.network, v.silenced}
@@ -164,7 +166,7 @@ func Decode(b []byte) (*State, error) {
 		Setup: in.Setup, Attendance: in.Attendance, Captions: in.Captions, Interpretation: in.Interpretation,
 		Series: in.Series, Admission: in.Admission, Recording: in.Recording, agreed: in.Agreed, backstageUntil: in.BackstageUntil, handoffs: in.Handoffs, bots: in.Bots,
 		issues: in.Issues, Edges: in.Edges, Questions: in.Questions, Polls: in.Polls, StandIn: in.StandIn, opened: in.Opened, titles: in.Titles,
-		RaidSince: in.RaidSince, exempted: in.Exempted, Origin: in.Origin, OperatorEnd: in.OperatorEnd,
+		RaidSince: in.RaidSince, exempted: in.Exempted, Origin: in.Origin, OperatorEnd: in.OperatorEnd, forgotten: in.Forgotten,
 	}
 	s.addEntrants(in.Entrants)
 	for u, v := range in.Voices {

@@ -86,6 +86,20 @@ func (d *draft) succeed(next rotunda.UserID, reason string) {
 	d.follow(next)
 }
 
+// replaceHost passes the room to a successor, even to one who is not connected. It ends the room if there is none.
+func (d *draft) replaceHost() {
+	next := d.successors()
+	if len(next) == 0 {
+		d.emit(Event{Type: EventEnded, Reason: EndedHostRemoved})
+		return
+	}
+	heir, there := d.heir()
+	if !there {
+		heir = next[0].User
+	}
+	d.succeed(heir, SuccessionRemoved)
+}
+
 func (s *State) applySucceeded(e Event) {
 	before := s.stage[s.Host]
 	if before.User == e.User || !s.stage[e.User].Role.OnStage() {

@@ -107,6 +107,9 @@ func (g *Gateway) subscribe(ctx context.Context, edge peerauth.Peer, id rotunda.
 			return err // requests for rooms that do not exist must not use up the edge's share
 		}
 	}
+	if listed, _ := g.cfg.Control.Room(id); listed.State != room.Live && !g.Serves(edge.ID, id) {
+		_, _ = g.cfg.Control.Get(ctx, id) // applies the deletions of users, which an edge cannot do; the edge's own read reports any error
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	e := g.edge(edge.ID)

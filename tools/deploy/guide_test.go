@@ -224,9 +224,9 @@ func (g *guide) run(m machine, folder, begin string) {
 // inviteHost creates a link for hosting on one machine, and revokes it on another.
 func (g *guide) inviteHost(first, second machine) {
 	g.t.Helper()
-	block, id := steps(g.take("rotunda invite --host")), regexp.MustCompile(`host-[0-9a-z]+`)
+	block := steps(g.take("rotunda invite --host"))
 	first.mustRun("/", block[0].line)
-	second.mustRun("/", id.ReplaceAllString(block[2].line, id.FindString(second.mustRun("/", block[1].line))))
+	second.mustRun("/", block[2].line)
 	if list := second.mustRun("/", block[1].line); !strings.Contains(list, "revoked") {
 		g.t.Errorf("the link is not revoked:\n%s", list)
 	}

@@ -12,7 +12,7 @@ import (
 var errDeletedText = errors.New("the events contain text that has been deleted")
 
 // resumeAfter returns the event after which a feed resumes, or 0 if it must begin with a snapshot: the client has missed too many events, or
-// they would show a question or a poll that the room no longer has.
+// they would show a question, a poll or a deleted user that the room no longer has.
 func (a *Server) resumeAfter(ctx context.Context, s *room.State, after uint64) uint64 {
 	if after == 0 || after >= s.Seq {
 		return after
@@ -22,7 +22,7 @@ func (a *Server) resumeAfter(ctx context.Context, s *room.State, after uint64) u
 	}
 	err := a.cfg.Control.Changes(ctx, s.ID, after, s.Seq, func(c control.Change) error {
 		if id := c.State.Questions.Current.ID; id != "" && !slices.Contains(s.Questions.IDs(), id) && (c.Event.Type == room.EventQuestionShown || c.Event.Type == "") ||
-			c.Event.Type == room.EventPollRemoved {
+			c.Event.Type == room.EventPollRemoved || a.cfg.Control.NamesDeleted(c) {
 			return errDeletedText
 		}
 		return nil

@@ -2,6 +2,8 @@ package routes
 
 import (
 	"crypto/ed25519"
+	"encoding/base64"
+	"maps"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -105,7 +107,7 @@ func TestGuestLastsForMonths(t *testing.T) {
 	if me := n.want(200, "GET", "/v1/profile", ada.join("Augusta").token, "").body; me["name"] != "Augusta" || me["user"] != user {
 		t.Errorf("profile after entering another name = %v", me)
 	}
-	n.want(204, "DELETE", "/v1/profile", ada.token, "")
+	n.must(n.people.Forget(t.Context(), "olga", rotunda.UserID(user)))
 	clock.advance(30 * oneDay)
 	ada.wantRenewal(`{}`, user, "Augusta")
 	if p, ok := n.people.Profile(rotunda.UserID(user)); ok {
@@ -113,6 +115,22 @@ func TestGuestLastsForMonths(t *testing.T) {
 	}
 	clock.advance(181 * oneDay)
 	ada.wantRenewal(`{"name":"Augusta"}`, nil, nil)
+}
+
+func TestNextGuestCannotReadTheFormerOne(t *testing.T) {
+	n, _ := newGuestNode(t)
+	b := newGuestBrowser(n).join("Ada")
+	ada := b.user
+	b.want(204, "DELETE", "/v1/guests/token", "", "")
+	signedOut := b.cookies[refreshCookie].Value
+	for _, raw := range []string{signedOut, b.join("Bob").token, b.cookies[refreshCookie].Value} {
+		if payload, err := base64.RawURLEncoding.DecodeString(strings.Split(raw, ".")[1]); err != nil || strings.Contains(string(payload), ada) {
+			t.Errorf("a token names the former guest: %s (%v)", payload, err)
+		}
+	}
+	if c, err := n.claims(b.token); err != nil || string(c.Former) != ada {
+		t.Errorf("the node reads the former guests %q (%v), want %s", c.Former, err, ada)
+	}
 }
 
 func TestGuestRenewalWithoutRefreshToken(t *testing.T) {
@@ -188,7 +206,11 @@ func TestGuestSignOutAndBanReachEveryDevice(t *testing.T) {
 	}
 	ada.want(403, "POST", "/v1/guests/token", "", `{"name":"Ada"}`)
 	phone.want(403, "POST", "/v1/guests/token", "", `{}`)
-	phone.want(403, "DELETE", "/v1/guests/token", "", "")
+	next := &guestBrowser{n: n, cookies: maps.Clone(phone.cookies)}
+	next.want(204, "DELETE", "/v1/guests/token", "", "")
+	if refusal := next.want(403, "POST", "/v1/guests", "", `{"name":"Eve"}`); strings.Contains(refusal.raw, "spam") {
+		t.Errorf("the browser's next user reads the reason: %s", refusal.raw)
+	}
 	phone.want(403, "POST", redeemPath, "", newGuestBrowser(n).join("Eve").transfer())
 	phone.want(403, "POST", "/v1/guests", "", `{"name":"Eve"}`)
 	newGuestBrowser(n).want(403, "POST", redeemPath, "", link)

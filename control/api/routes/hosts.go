@@ -69,7 +69,7 @@ func (a *routes) registerHosts() {
 }
 
 // FindHost returns the host that the last segment of a link names. The result ok is false if that user has no public rooms,
-// or is banned from the mesh. Punctuation after the ID is ignored, unless it is part of a host's ID.
+// has been deleted, or is banned from the mesh. Punctuation after the ID is ignored, unless it is part of a host's ID.
 func FindHost(ctx context.Context, r *api.Router, segment string) (h Host, ok bool) {
 	if lower := strings.ToLower(segment); strings.HasPrefix(lower, token.GuestPrefix) {
 		segment = lower
@@ -91,13 +91,16 @@ func (a *routes) findHost(ctx context.Context, user rotunda.UserID) (h Host, ok 
 	if h.Rooms, ok = index.Host(a.asOfNow(lobby.Query{}), user); !ok || a.cfg.People.Banned(user) {
 		return Host{}, false
 	}
-	p, _ := a.ProfileOf(ctx, user)
+	p, hasProfile := a.ProfileOf(ctx, user)
 	h.Person, h.Avatar = personOf(user, p), p.Avatar
 	var newest time.Time
 	for _, e := range slices.Concat(h.Rooms.Live, h.Rooms.Upcoming, h.Rooms.Ended) {
 		if e.CreatedAt.After(newest) {
 			newest = e.CreatedAt
 		}
+	}
+	if deleted, _ := a.cfg.People.Forgotten(user); !deleted.IsZero() && !deleted.Before(newest) && !hasProfile && len(h.Rooms.Replays) == 0 {
+		return Host{}, false // all of the rooms are older than the user's deletion
 	}
 	h.Person.Name, _ = a.cfg.People.CurrentName(ctx, user, h.Rooms.Name, newest) // the page must work while the log is unavailable
 	return h, true

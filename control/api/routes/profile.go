@@ -3,7 +3,6 @@ package routes
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -85,16 +84,14 @@ func (a *routes) registerProfiles() {
 		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, a.patchProfile)
 	api.Register(a, api.Operation{
-		ID: "forgetProfile", Storage: api.Personal, Method: http.MethodDelete, Path: me, Tag: tag, Summary: "Delete your profile",
-		About:      "Also cancels your scheduled rooms, and deletes your recovery key, and your audio from all recordings, on all nodes within a minute.",
+		ID: "forgetProfile", Storage: api.Personal, Method: http.MethodDelete, Path: me, Tag: tag, Summary: "Delete yourself",
+		About: "Deletes your profile, recovery key, follows and push subscriptions, your name in all rooms and your audio in all recordings, on all " +
+			"nodes within a minute. Also revokes your tokens, unpublishes your replays and cancels your scheduled rooms.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
 		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, _ *struct{}) (*api.EmptyResponse, error) {
 		who := api.ClaimsOf(ctx).User
-		if err := a.cfg.People.Forget(ctx, who, who); err != nil {
-			return nil, err
-		}
-		return &api.EmptyResponse{}, a.cancelScheduled(ctx, who)
+		return &api.EmptyResponse{}, a.DeleteUser(ctx, who, who)
 	})
 	api.Register(a, api.Operation{
 		ID: "setAvatar", Method: http.MethodPut, Path: me + "/avatar", Tag: tag, Summary: "Upload your avatar",
@@ -190,21 +187,6 @@ func (a *routes) renameHost(ctx context.Context, user rotunda.UserID, name strin
 			a.cfg.Logger.Warn("cannot update the host's name in a scheduled room", "room", e.ID, "error", err)
 		}
 	}
-}
-
-// cancelScheduled cancels the scheduled rooms that a user hosts, and stops their series.
-func (a *routes) cancelScheduled(ctx context.Context, user rotunda.UserID) error {
-	for _, e := range a.cfg.Control.RoomsWith(user) {
-		if e.State != room.Scheduled || e.Host != user {
-			continue
-		}
-		for _, cmd := range []room.Command{room.SetRepeat{}, room.End{}} {
-			if _, err := a.cfg.Control.Do(ctx, e.ID, room.Actor{User: user}, cmd); err != nil && !errors.Is(err, room.ErrEnded) {
-				return fmt.Errorf("cancel a scheduled room: %w", err)
-			}
-		}
-	}
-	return nil
 }
 
 func (a *routes) editProfile(ctx context.Context, edit func(*people.Profile)) (*api.BodyOf[meBody], error) {

@@ -93,8 +93,9 @@ func TestProfileCalls(t *testing.T) {
 	}
 	n.want(401, "GET", "/v1/profile", "", "")
 	n.want(204, "DELETE", "/v1/profile", ada, "")
-	if me := n.want(200, "GET", "/v1/profile", ada, "").body; me["name"] != "ADA" || me["bio"] != nil {
-		t.Errorf("forgotten: %v", me)
+	n.want(401, "GET", "/v1/profile", ada, "")
+	if p, ok := n.people.Profile("ada"); ok {
+		t.Errorf("forgotten: %v", p)
 	}
 	n.want(422, "GET", "/v1/people?"+strings.Repeat("user=x&", 101), "", "")
 	_ = bob

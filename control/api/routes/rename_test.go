@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rotunda"
+
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 )
@@ -63,7 +65,7 @@ func TestHostPageHasTheCurrentNameOrNone(t *testing.T) {
 		ada.join("Augusta")
 		wantName("Augusta", "Ada")
 		time.Sleep(time.Second)
-		n.want(204, "DELETE", "/v1/profile", ada.token, "")
+		n.must(n.people.Forget(t.Context(), "olga", rotunda.UserID(ada.user)))
 		wantName(nil, "Ada")
 		time.Sleep(time.Second)
 		n.room(ada.token)

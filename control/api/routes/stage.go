@@ -13,6 +13,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/live"
 	"rotunda/control/room"
+	"rotunda/internal/instant"
 )
 
 // Inputs of the calls about the stage, pins and turns.
@@ -263,6 +264,10 @@ func (a *routes) getLog(ctx context.Context, in *logCall) (*api.PageOf[logBody],
 			return nil, fmt.Errorf("cursor: %w", api.ErrCursor)
 		}
 	}
+	deletedAt := func(u rotunda.UserID) time.Time { // the mesh remembers a deletion for a limited time, and the room only if it had the name
+		at, _ := a.cfg.People.Forgotten(u)
+		return instant.Later(at, s.ForgottenAt(u))
+	}
 	out := &api.PageOf[logBody]{Body: logBody{Events: []decision{}}}
 	for { // a part of the record may hold nothing for this reader
 		events, err := a.cfg.Control.Record(ctx, id, after)
@@ -281,7 +286,7 @@ func (a *routes) getLog(ctx context.Context, in *logCall) (*api.PageOf[logBody],
 				out.Link = api.NextLink("/v1/rooms/"+in.Room+"/log", nil, in.Limit, out.Body.NextCursor)
 				return out, nil
 			}
-			out.Body.Events = append(out.Body.Events, decisionOf(e))
+			out.Body.Events = append(out.Body.Events, decisionOf(e.WithoutDeleted(deletedAt)))
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
+	"rotunda/control/auth/token"
 	"rotunda/control/budget"
 	"rotunda/control/eventlog"
 )
@@ -180,7 +181,8 @@ func TestModerationBeyondTheBudget(t *testing.T) {
 		}
 		n.want(204, "DELETE", room, eve, "")
 		n.want(204, "DELETE", "/v1/profile", eve, "")
-		n.want(204, "POST", "/v1/profile/sign-out", eve, "")
+		time.Sleep(time.Second) // the deletion has revoked the tokens of this second
+		n.want(204, "POST", "/v1/profile/sign-out", bearer(t, "g_eve", func(c *token.Claims) { c.Issued = time.Now() }), "")
 	})
 }
 

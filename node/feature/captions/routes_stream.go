@@ -105,7 +105,8 @@ func (c *captionReader) send(s *room.State, h caption.History) error {
 			break // the line has overtaken the event that adds its language
 		}
 		c.after = e.Line.Seq
-		if c.wanted != "" && e.Line.Language != c.language || s.Banned(e.Line.Speaker) || e.Line.Start.Before(c.horizon) {
+		gone := s.Banned(e.Line.Speaker) || !e.Line.Start.After(s.ForgottenAt(e.Line.Speaker))
+		if c.wanted != "" && e.Line.Language != c.language || gone || e.Line.Start.Before(c.horizon) {
 			continue
 		}
 		b = strconv.AppendUint(append(b, "id: "...), e.Line.Seq, 10)

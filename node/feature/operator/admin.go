@@ -25,6 +25,8 @@ var (
 	AdminBans        = declare[admin.None, []Ban]("GET /v1/moderation/bans")
 	AdminBan         = declare[ReasonRequest, BanResult]("PUT /v1/moderation/bans/{user}")
 	AdminUnban       = declare[admin.None, BanResult]("DELETE /v1/moderation/bans/{user}")
+	AdminUsers       = declare[UsersQuery, []KnownUser]("GET /v1/moderation/users")
+	AdminDeleteUser  = declare[admin.None, KnownUser]("DELETE /v1/moderation/users/{user}")
 	AdminEndRoom     = declare[ReasonRequest, EndResult]("POST /v1/moderation/rooms/{room}/end")
 	AdminTakeDown    = declare[ReasonRequest, TakedownResult]("POST /v1/moderation/rooms/{room}/takedown")
 	AdminRoomStats   = declare[admin.None, RoomStats]("GET /v1/moderation/rooms/{room}/stats")
@@ -47,6 +49,9 @@ type (
 		Room  string `query:"room"`
 		User  string `query:"user"`
 		Limit string `query:"limit"` // a positive number; any other value means no limit
+	}
+	UsersQuery struct {
+		Search string `query:"q"` // a user ID, or a part of a name
 	}
 	AnswerRequest struct {
 		Answer string `json:"answer"`
@@ -139,10 +144,27 @@ func (a *routes) adminHandlers() []admin.Handler {
 			return a.auditEntries(auditCall{By: q.By, Room: q.Room, User: q.User}, limit), nil
 		}),
 	}
+	all = append(all, a.userHandlers()...)
 	for i := range all {
 		all[i].Serve = a.asOperator(all[i].Serve)
 	}
 	return all
+}
+
+func (a *routes) userHandlers() []admin.Handler {
+	return []admin.Handler{
+		AdminUsers.Handle(func(r *http.Request, q UsersQuery) ([]KnownUser, error) {
+			return a.findUsers(r.Context(), strings.TrimSpace(q.Search)).Users, nil
+		}),
+		AdminDeleteUser.Handle(func(r *http.Request, _ admin.None) (KnownUser, error) {
+			user := rotunda.UserID(r.PathValue("user"))
+			if err := user.Valid(); err != nil {
+				return KnownUser{}, fmt.Errorf("%w: %v", room.ErrInvalid, err)
+			}
+			known := KnownUser{User: user, Name: a.nameOf(r.Context(), user), Banned: a.cfg.People.Banned(user)}
+			return known, a.deleteUser(r.Context(), user)
+		}),
+	}
 }
 
 // asOperator lets next use the code of the operator API. It provides a request ID and an operator's claims, and converts that API's errors.

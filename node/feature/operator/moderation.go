@@ -128,7 +128,7 @@ func (a *routes) register() {
 	}, a.revoke)
 	api.Register(a, api.Operation{
 		ID: "removeProfile", Method: http.MethodDelete, Path: root + "/profiles/{user}", Tag: tag, Summary: "Delete a user's profile",
-		About: "Deletes the name, avatar and bio.", NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
+		About: "Deletes only the name, avatar and bio, for moderation. See also deleteUser.", NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
 		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *userCall) (*api.EmptyResponse, error) {
 		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Action: "removeProfile", User: in.User}, a.cfg.People.Forget(ctx, api.ClaimsOf(ctx).User, in.User))

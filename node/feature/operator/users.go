@@ -14,6 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
+	"rotunda/control/audit"
 	"rotunda/control/live"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
@@ -52,6 +53,19 @@ func (a *routes) registerUsers() {
 	}, func(ctx context.Context, in *usersCall) (*api.BodyOf[usersBody], error) {
 		return &api.BodyOf[usersBody]{Body: a.findUsers(ctx, strings.TrimSpace(in.Search))}, nil
 	})
+	api.Register(a, api.Operation{
+		ID: "deleteUser", Method: http.MethodDelete, Path: "/v1/operator/users/{user}", Tag: "Operator", Summary: "Delete a user",
+		About:      "Does the same as the user's own DELETE /v1/profile. It cannot be undone, and does not lift a ban.",
+		NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
+	}, func(ctx context.Context, in *userCall) (*api.EmptyResponse, error) {
+		return &api.EmptyResponse{}, a.deleteUser(ctx, in.User)
+	})
+}
+
+// deleteUser deletes a user. The entry in the audit log has no name, because it would outlast the deletion.
+func (a *routes) deleteUser(ctx context.Context, user rotunda.UserID) error {
+	return a.Audited(ctx, audit.Entry{Action: "deleteUser", User: user}, a.DeleteUser(ctx, api.ClaimsOf(ctx).User, user))
 }
 
 // userSearch collects the users who match a text. It is safe for concurrent use.

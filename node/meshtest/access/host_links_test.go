@@ -21,7 +21,11 @@ import (
 
 func inviteHost(t *testing.T, n *meshtest.Node, name, life string) (link hostlink.Status, host *meshtest.User) {
 	t.Helper()
-	link = meshtest.CallAdmin(n, admin.CreateHostLink, hostlink.Request{Host: name, Life: life})
+	return createHostLink(n, hostlink.Request{Host: name, Life: life})
+}
+
+func createHostLink(n *meshtest.Node, r hostlink.Request) (link hostlink.Status, host *meshtest.User) {
+	link = meshtest.CallAdmin(n, admin.CreateHostLink, r)
 	return link, n.Bearer(strings.TrimPrefix(link.URL, n.URL+"/#token="))
 }
 
@@ -64,8 +68,41 @@ func TestHostLinkIsRevokedEverywhere(t *testing.T) {
 			t.Error("the microphone's session has outlived the link")
 		}
 		wantLinkState(t, us, link, "revoked")
-		_, again := inviteHost(t, eu, " ada  LOVELACE", "1h")
+		_, again := createHostLink(eu, hostlink.Request{Host: " ada  LOVELACE", Life: "1h", Renew: true})
 		again.Expect(http.StatusOK, "PATCH", api.RoomPath(room, ""), `{"title":"Still mine"}`)
+	})
+}
+
+func TestHostsArePeople(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.Start(t, "us-east")
+		n, renew := m.Nth(0), hostlink.Request{Host: "MARIA", Life: "1h", Renew: true}
+		first, maria := inviteHost(t, n, "Maria", "2h")
+		private := api.RoomPath(maria.CreateRoomWith(`{"title":"Salaries","visibility":"private"}`), "")
+		for _, body := range []string{`{"host":"maria","life":"1h"}`, `{"host":"Mario","life":"1h","renew":true}`} {
+			if status := m.AdminStatus(0, "POST", "/v1/host-links", body); status != http.StatusBadRequest {
+				t.Errorf("%s: got %d, want 400", body, status)
+			}
+		}
+		second, _ := createHostLink(n, renew)
+		want := hostlink.Host{User: first.User, ActiveLinks: 2, Name: "Maria", State: "active", Expires: first.Expires}
+		if got := meshtest.CallAdmin(n, admin.Hosts, admin.None{}); !slices.Equal(got, []hostlink.Host{want}) {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+
+		meshtest.CallAdmin(n, admin.RevokeHost, hostlink.Revocation{Host: " maria"})
+		_, renewed := createHostLink(n, renew) // in the same second
+		renewed.Expect(http.StatusOK, "GET", private, "")
+		wantLinkState(t, n, first, "revoked")
+		wantLinkState(t, n, second, "revoked")
+
+		meshtest.CallAdmin(n, operator.AdminDeleteUser.At(string(first.User)), admin.None{})
+		if got := meshtest.CallAdmin(n, admin.Hosts, admin.None{}); len(got) > 0 {
+			t.Errorf("a deleted host is listed: %+v", got)
+		}
+		_, namesake := inviteHost(t, n, "Maria", "1h")
+		namesake.Expect(http.StatusNotFound, "GET", private, "")
 	})
 }
 

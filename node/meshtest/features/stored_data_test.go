@@ -156,10 +156,10 @@ func TestDeletedDataLeavesAllStorage(t *testing.T) {
 			awaitOnly(m, gone)
 		}
 		avatar := strings.TrimPrefix(r.Avatar, "/avatars/")
-		awaitOnly(m, avatar, string(r.ID)) // a room keeps the hashes of its speakers' pictures, but no picture
+		awaitOnly(m, avatar, string(r.ID)) // a room's log keeps the hashes of its speakers' pictures, but no picture
 		time.Sleep(10 * time.Minute)       // until the history of push jobs is deleted
 		awaitOnly(m, "s/ada/bob")
-		awaitOnly(m, "BobMarker", string(r.ID), evidence) // a room keeps the names of its speakers, and so do the events in a report's evidence
+		awaitOnly(m, "BobMarker", string(r.ID), evidence) // a room's log keeps the names of its speakers, and so do the events in a report's evidence
 		if copies := slices.DeleteFunc(placesOf(m, "BobMarker"), func(p string) bool { return !strings.Contains(p, evidence) }); len(copies) != 2 {
 			t.Errorf("the evidence of the room's report is in %q, want the disks of two nodes", copies)
 		}

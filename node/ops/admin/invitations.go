@@ -69,3 +69,19 @@ func (s *Services) revokeHostLink(r *http.Request, _ None) (None, error) {
 	}
 	return None{}, err
 }
+
+func (s *Services) hosts(r *http.Request, _ None) ([]hostlink.Host, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), linkTimeout)
+	defer cancel()
+	return s.Links.Hosts(ctx)
+}
+
+func (s *Services) revokeHost(r *http.Request, in hostlink.Revocation) (hostlink.Host, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), linkTimeout)
+	defer cancel()
+	h, err := s.Links.RevokeHost(ctx, in)
+	if err == nil {
+		s.Audit(r, audit.Entry{Action: "revokeHost", User: h.User})
+	}
+	return h, err
+}

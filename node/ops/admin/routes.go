@@ -59,6 +59,8 @@ var (
 	HostLinks      = route[None, []hostlink.Status](linkSpec("GET /v1/host-links"), (*Services).hostLinks)
 	CreateHostLink = route[hostlink.Request, hostlink.Status](linkSpec("POST /v1/host-links"), (*Services).createHostLink)
 	RevokeHostLink = route[None, None](linkSpec("DELETE /v1/host-links/{id}"), (*Services).revokeHostLink)
+	Hosts          = route[None, []hostlink.Host](linkSpec("GET /v1/invited-hosts"), (*Services).hosts)
+	RevokeHost     = route[hostlink.Revocation, hostlink.Host](linkSpec("POST /v1/invited-hosts/revoke"), (*Services).revokeHost)
 )
 
 // The steps of the commands in package operate.

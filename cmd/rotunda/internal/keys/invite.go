@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,7 +26,7 @@ const inviteWait = 20 * time.Second
 // NewInvite returns "rotunda invite", which the help lists under "Run".
 func NewInvite(t *cli.Terminal) *cobra.Command {
 	var region, host, life, note string
-	var edge, pool bool
+	var edge, pool, renew bool
 	c := &cobra.Command{
 		Use:   "invite (--region REGION | --host NAME)",
 		Short: "Invite a machine to join the mesh, or a colleague to host rooms",
@@ -40,10 +41,12 @@ An invitation for one node works once, and for an hour. A core node receives all
 invitation like a password. An edge receives no signing key, and cannot become a core node. A pool's token works
 for a year; see docs/operate/autoscaling.md.
 
-A link for hosting works for 30 days, and does not open the console. Links with the same name belong to the same user.`,
+A link for hosting works for 30 days, and does not open the console. A second link for the same name
+needs --renew, and gives access to that host's rooms.`,
 	}
 	c.Flags().StringVar(&region, "region", "", "region of the new node")
 	c.Flags().StringVar(&host, "host", "", "print a link with which the person of this name can host rooms")
+	c.Flags().BoolVar(&renew, "renew", false, "give an existing host a new link")
 	c.Flags().BoolVar(&edge, "edge", false, "invite an edge instead of a core node")
 	c.Flags().BoolVar(&pool, "pool", false, "create a reusable token for autoscaled edges")
 	c.Flags().StringVar(&life, "life", "", "validity period, such as 15m, 90d or 1y (default: 1h; 1y with --pool; 30d with --host)")
@@ -51,11 +54,12 @@ A link for hosting works for 30 days, and does not open the console. Links with 
 	c.MarkFlagsOneRequired("region", "host")
 	for _, forNodes := range []string{"region", "edge", "pool"} {
 		c.MarkFlagsMutuallyExclusive("host", forNodes)
+		c.MarkFlagsMutuallyExclusive("renew", forNodes)
 	}
 	c.AddCommand(newInviteList(t), newJoinTokensRevoke(t))
 	return t.NodeCommand(c, func(ctx context.Context, n cli.Node, _ []string) error {
 		if c.Flags().Changed("host") {
-			return inviteHost(ctx, t, n.Addr, hostlink.Request{Host: host, Life: cmp.Or(life, "30d"), Note: note}, n.JSON)
+			return inviteHost(ctx, t, n.Addr, hostlink.Request{Host: host, Life: cmp.Or(life, "30d"), Note: note, Renew: renew}, n.JSON)
 		}
 		region = strings.ToLower(region)
 		d, err := parseLife(cmp.Or(life, map[bool]string{false: "1h", true: "1y"}[pool]))
@@ -118,6 +122,18 @@ func inviteHost(ctx context.Context, t *cli.Terminal, addr string, request hostl
 	fmt.Fprintf(t.Err, "Send this link only to %s. It works until %s, and cannot be shown again.\nTo revoke it, run `rotunda invite revoke %s`.\n",
 		link.Host, link.Expires.Format(time.RFC3339), link.ID)
 	return t.PrintLines([]string{link.URL})
+}
+
+// warnOfOtherLinks prints a warning if the host of a revoked link still has an active one.
+func warnOfOtherLinks(ctx context.Context, t *cli.Terminal, addr, id string) error {
+	links, err := cli.Get(ctx, addr, admin.HostLinks)
+	i := slices.IndexFunc(links, func(l hostlink.Status) bool { return l.ID == id })
+	for _, l := range links {
+		if i >= 0 && l.User == links[i].User && l.State == hostlink.Active {
+			fmt.Fprintf(t.Err, "warning: %s still has the link %s. To revoke all of their links, run `rotunda hosts revoke %s`.\n", l.Host, l.ID, l.User)
+		}
+	}
+	return err
 }
 
 func newInviteList(t *cli.Terminal) *cobra.Command {

@@ -125,6 +125,9 @@ A link for hosting stops working at once, also in browsers that have already ope
 				return err
 			}
 			fmt.Fprintf(t.Out, "revoked %s\n", args[0])
+			if strings.HasPrefix(id, hostlink.IDPrefix) {
+				return warnOfOtherLinks(c.Context(), t, addr, id)
+			}
 			return nil
 		},
 	}
