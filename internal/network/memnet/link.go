@@ -20,7 +20,7 @@ type Limits struct {
 	MTU   int // a larger UDP packet is dropped, without an ICMP error
 }
 
-// Link is a first-in, first-out bottleneck in one direction. It has no effect until it is limited or stalled.
+// Link is a first-in, first-out bottleneck in one direction. It has no effect until it is limited, stalled or given a Disorder.
 //
 // A packet's fate is decided when it is sent, so a change affects only later packets. A packet that crosses several links
 // waits for the slowest one, and then takes Config.Delay. TCP data shares the rate and the queue, but is never dropped
@@ -30,11 +30,13 @@ type Link struct {
 
 	// The remaining fields are guarded by net.mu.
 	limits    Limits
+	disorder  Disorder
 	busyUntil time.Time // when the next packet can start
 	downUntil time.Time
 	queue     []queuedPacket
 	queued    int // bytes in queue
 	dropped   int
+	disturbed Disturbed
 }
 
 type queuedPacket struct {

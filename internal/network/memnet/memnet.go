@@ -1,5 +1,5 @@
 // Package memnet is an in-memory network for tests. It carries UDP and TCP between named hosts, with a one-way
-// delay for each pair, and can drop packets, limit, stall or cut links, break DNS, and freeze or kill hosts.
+// delay for each pair, and can drop, reorder or duplicate packets, limit, stall or cut links, break DNS, and freeze or kill hosts.
 //
 // A Net starts no goroutines and blocks only on channels and timers, so it works in a testing/synctest bubble if it is
 // created there. It never touches the real network. All methods are safe for concurrent use.

@@ -86,12 +86,24 @@ func (h *Host) send(peer *Host, to netip.AddrPort, p packet) {
 	defer h.net.mu.Unlock()
 	size := len(p.data) + udpOverhead + extraHeader(to.Addr())
 	departure, ok := h.transmit(peer, size, false)
-	p.arrival = departure.Add(delay)
 	c := peer.sockets[to.Port()]
 	if !ok || c == nil || !accepts(c.local, to) || len(c.queue) >= packetsMax {
 		return
 	}
 	h.count(Port{Number: p.from.Port()}, peer, Port{Number: to.Port()}, size)
+	arrivals := []time.Time{departure.Add(delay)}
+	for _, l := range h.linksTo(peer) {
+		if l != nil {
+			arrivals = l.disturb(arrivals)
+		}
+	}
+	for _, p.arrival = range arrivals {
+		c.insert(p)
+	}
+}
+
+// insert queues a packet in the order of arrival. The caller holds net.mu.
+func (c *packetConn) insert(p packet) {
 	i := len(c.queue)
 	for i > 0 && c.queue[i-1].arrival.After(p.arrival) {
 		i--
