@@ -198,6 +198,23 @@ func TestLimitThatDoesNotHelpIsRemoved(t *testing.T) {
 	}
 }
 
+// Random loss often falls by chance during a trial. That must not confirm a queue that has neither grown nor drained.
+func TestLongerRouteOnALossyPathSetsNoLimit(t *testing.T) {
+	kept := 0
+	for seed := range uint64(50) {
+		p := newPath(seed)
+		p.loss, p.packet = .05, fewPackets
+		p.run(10 * time.Second)
+		p.rtt += 40 * time.Millisecond
+		if p.run(5 * time.Second); p.limit > 0 {
+			kept++
+		}
+	}
+	if kept > 2 {
+		t.Errorf("%d of 50 links kept a limit", kept)
+	}
+}
+
 func TestAllocate(t *testing.T) {
 	var d Demand
 	rank := func(listeners int, spare bool) wire.Rank { return wire.RankOf(listeners, 0).AsSpare(spare) }

@@ -230,7 +230,11 @@ func (c *Controller) evaluate(now time.Time, m measurement, queued, overflows bo
 	}
 	cut := 1 - m.rate/t.before.rate
 	// A few hundred packets often lose less by chance, which must not establish a limit.
-	significant := t.queued || t.fallback > 0 || t.before.losses.exceeds(c.total(recent-1))
+	significant := t.queued || t.fallback > 0
+	if queued && max(t.before.slope, -m.slope) <= slopeMin && m.rtt > t.before.rtt-shortQueue {
+		significant = false // the delay has neither grown before nor fallen since, so the route may be longer
+	}
+	significant = significant || t.before.losses.exceeds(c.total(recent-1))
 	if !t.helped && significant && cut > .01 && (t.before.shortfall()-m.shortfall() >= max(cut/3, .01) || !queued && !overflows) {
 		t.helped, c.toleratedUntil = true, time.Time{}
 		c.congestions++
