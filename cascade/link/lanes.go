@@ -70,7 +70,7 @@ type lane struct {
 	sent     sentMeter
 	conn     *quic.Conn
 	budget   budget
-	lost     uint64
+	lost     uint64        // packets
 	received uint64        // packets
 	rtt      time.Duration // the latest
 	last     time.Time     // when a datagram left
@@ -202,7 +202,6 @@ type lanes struct {
 	open    *metrics.Gauge // those but the first, of all links
 	sent    sentMeter      // copied to each new lane
 	all     []*lane
-	gone    uint64    // packets that lanes which have ended had lost
 	pending int       // are being dialled
 	after   time.Time // when the next one may be
 	pressed time.Time // when something was held back last
@@ -279,14 +278,13 @@ func (s *lanes) strained() bool {
 
 // lanesSample is the result of lanes.look.
 type lanesSample struct {
-	lost  uint64        // packets that all lanes have lost since the link came up
+	lost  int           // packets that were lost or late since the last call
 	acked bool          // a connection other than the link's own has received a packet since the last call
 	rtt   time.Duration // the shortest of the latest round trips of the lanes that have received a packet since then, or 0
 }
 
 // look reads the connections' statistics.
-func (s *lanes) look(now time.Time) lanesSample {
-	out := lanesSample{lost: s.gone}
+func (s *lanes) look(now time.Time) (out lanesSample) {
 	for i, l := range s.all {
 		c := l.conn.ConnectionStats()
 		l.budget.update(now, flow{window: c.CongestionWindow, rtt: c.SmoothedRTT, bytes: c.BytesSent, pkts: c.PacketsSent})
@@ -300,8 +298,10 @@ func (s *lanes) look(now time.Time) lanesSample {
 		if received && measured && (out.rtt == 0 || c.LatestRTT < out.rtt) {
 			out.rtt = c.LatestRTT
 		}
+		// The count falls if a packet arrives after all, too late for audio. QUIC then waits up to two round trips before it
+		// declares a loss, so each such packet also stands for one that was less late.
+		out.lost += int(max(c.PacketsLost, l.lost) - min(c.PacketsLost, l.lost))
 		l.lost, l.received, l.rtt = c.PacketsLost, c.PacketsReceived, c.LatestRTT
-		out.lost += l.lost
 	}
 	return out
 }
@@ -337,7 +337,6 @@ func (s *lanes) retire(below uint64) {
 
 func (s *lanes) remove(i int) {
 	l := s.all[i]
-	s.gone += l.lost
 	s.open.Add(-1)
 	l.conn.CloseWithError(0, "")
 	s.all = append(s.all[:i], s.all[i+1:]...)

@@ -28,6 +28,7 @@ const (
 type interval struct {
 	bytes, datagrams int // bytes include all headers
 	frames, copies   int
+	lost             int           // packets, according to QUIC
 	rtt              time.Duration // the shortest, or 0
 }
 
@@ -42,7 +43,6 @@ type feedback struct {
 // regulation is the writer's state between measurements.
 type regulation struct {
 	measured time.Time
-	quicLost uint64      // total at the last measurement
 	report   wire.Report // the peer's, at the last measurement
 	packets  float64     // total of feedback.packets
 	lost     float64     // total of feedback.lost, without the losses during congestion
@@ -57,10 +57,10 @@ type regulation struct {
 }
 
 // regulate measures the last interval, and sets the repair, the batching and the cutoff for the next one.
-func (w *writer) regulate(now time.Time, quicLost uint64) {
+func (w *writer) regulate(now time.Time) {
 	r, in, elapsed := &w.regulation, w.interval, now.Sub(w.regulation.measured)
 	r.measured, w.interval = now, interval{}
-	f := w.feedback(in, quicLost)
+	f := w.feedback(in)
 	d := w.l.ring.measure(elapsed)
 	cost := w.plan.cost(float64(in.datagrams) / elapsed.Seconds())
 	unlimited := d.unbatched
@@ -104,13 +104,13 @@ func (w *writer) regulate(now time.Time, quicLost uint64) {
 }
 
 // feedback returns the counts for the last interval. QUIC does not see the losses that parity repairs, so the peer reports those.
-func (w *writer) feedback(in interval, quicLost uint64) feedback {
+func (w *writer) feedback(in interval) feedback {
 	r, report := &w.regulation, w.l.status.report()
-	before, lostBefore := r.report, r.quicLost
-	r.report, r.quicLost = report, quicLost
+	before := r.report
+	r.report = report
 	f := feedback{delivered: float64(int64(report.Bytes - before.Bytes)), deliveredIn: time.Duration(report.Micros-before.Micros) * time.Microsecond}
 	if w.parity == nil { // QUIC's own packet count includes acknowledgements, whose loss it never detects
-		f.packets, f.lost = float64(in.datagrams), float64(quicLost-lostBefore)
+		f.packets, f.lost = float64(in.datagrams), float64(in.lost)
 		return f
 	}
 	f.packets = float64(report.Expected - before.Expected)

@@ -17,9 +17,6 @@ var goals = map[float64]float64{.05: .001, .1: .005}
 // goalsOfTwo are the same of two paths, each of which loses as much.
 var goalsOfTwo = map[float64]float64{.05: .003, .1: .01}
 
-// lateGoal is how much later than on an unhurt path all but one in a hundred frames are.
-const lateGoal = 60 * time.Millisecond
-
 // askable is a round trip that is short enough to ask for frames.
 const askable = 20 * time.Millisecond
 

@@ -73,8 +73,9 @@ func (l *Link) receiveReport(b []byte) error {
 	}
 	s := &l.status
 	s.mu.Lock()
-	changed := r.Cutoff != s.peer.Cutoff
-	if r.Micros >= s.peer.Micros { // else it was overtaken
+	overtaken := r.Micros < s.peer.Micros || r.Expected < s.peer.Expected // Expected also counts packets without a datagram
+	changed := !overtaken && r.Cutoff != s.peer.Cutoff
+	if !overtaken {
 		s.peer = r
 	}
 	s.mu.Unlock()

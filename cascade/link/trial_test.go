@@ -104,7 +104,14 @@ type trial struct {
 	detour time.Duration
 	// outage is for how long the path then drops all of the sender's packets.
 	outage time.Duration
+
+	// late is the share of packets that are up to lateMax late, and duplicate the share that arrives twice, in both directions.
+	late, duplicate float64
+	// step is added to the one-way delay and removed again, in turns of stepEvery.
+	step time.Duration
 }
+
+const lateMax, stepEvery = 300 * time.Millisecond, 7 * time.Second
 
 func (c trial) String() string {
 	text := fmt.Sprintf("%d streams, %v, %g %% loss", c.streams, c.rtt, c.share*100)
@@ -114,6 +121,8 @@ func (c trial) String() string {
 	}{
 		{c.burst > 0, fmt.Sprintf(" in bursts of %v", c.burst)}, {c.spare > 0, fmt.Sprintf(", %d second paths", c.spare)},
 		{c.capacity > 0, fmt.Sprintf(", capacity %g %% with a queue of %v", c.capacity*100, c.queue)},
+		{c.late > 0, fmt.Sprintf(", %g %% late", c.late*100)}, {c.duplicate > 0, fmt.Sprintf(", %g %% twice", c.duplicate*100)},
+		{c.step > 0, fmt.Sprintf(", steps of %v", c.step)},
 	} {
 		if part.is {
 			text += part.text
@@ -138,6 +147,8 @@ type result struct {
 	receiver         link.Status
 	worst            wire.Condition // of the sender at any time
 	limited          bool           // the sender had a rate limit at some time
+	unusable         float64        // share of frames that were missing, or later than lateGoal and the step
+	disturbed        memnet.Disturbed
 }
 
 // tally receives a link's frames. Origin holds the time at which each was sent.
@@ -145,6 +156,7 @@ type tally struct {
 	oneWay time.Duration
 	first  rotunda.Seq // earlier frames are not counted
 	spare  int
+	step   time.Duration
 	// draining is the number of frames whose delay is not counted, because they wait in the queue of a path that has just shrunk.
 	draining int
 
@@ -175,7 +187,7 @@ func (t *tally) Frame(a wire.Alias, f *rotunda.Frame) {
 // summarize fills in the fields of r that concern frames.
 func (t *tally) summarize(r *result) {
 	var all []time.Duration
-	total, received := 0, 0
+	total, received, usable := 0, 0, 0
 	r.byStream, r.run, r.mutes, r.lateMutes = make([]float64, len(t.late)), 0, len(t.mutes), 0
 	for _, d := range t.mutes {
 		if r.control = max(r.control, d); d > muteGoal {
@@ -196,13 +208,16 @@ func (t *tally) summarize(r *result) {
 			if total++; d >= 0 {
 				received++
 			}
+			if d >= 0 && d <= lateGoal+t.step {
+				usable++
+			}
 			if d >= 0 && i >= t.draining {
 				all = append(all, d)
 			}
 			r.run = max(r.run, run)
 		}
 	}
-	r.missing = 1 - float64(received)/float64(total)
+	r.missing, r.unusable = 1-float64(received)/float64(total), 1-float64(usable)/float64(total)
 	if slices.Sort(all); len(all) > 0 {
 		r.p99, r.max = all[len(all)*99/100], all[len(all)-1]
 	}
@@ -214,6 +229,8 @@ const (
 	frameEvery = 20 * time.Millisecond
 
 	ocean = 250 * time.Millisecond
+	// lateGoal is how much later than on a perfect path all but one in a hundred frames are.
+	lateGoal = 60 * time.Millisecond
 	// muteGoal is the time that a mute may take beyond the latency of an ocean link.
 	muteGoal = 250*time.Millisecond - ocean/2
 )
@@ -255,7 +272,8 @@ func (c trial) both(t *testing.T) result {
 type rig struct {
 	trial
 	network          *lossy
-	path             *memnet.Link
+	path, back       *memnet.Link
+	random           *rand.Rand // of the disorder
 	sender, receiver *link.Link
 	counted          *node // the sender's metrics
 }
@@ -274,8 +292,8 @@ func (c trial) hear(t *testing.T) (r result, ear *tally) {
 		r.repeated = g.counted.count(t, "rotunda_cascade_repeated_frames_total") / frames
 		r.answered = g.counted.count(t, `rotunda_cascade_rerequested_frames_total{direction="in"}`) / frames
 	})
-	t.Logf("%v: missing %.4f %%, run %d, p99 %v, max %v, control %v, %.2f copies a frame, %.1f Mbit/s, %d connections, at worst %q, finally %q", c,
-		r.missing*100, r.run, r.p99, r.max, r.control, r.repeated, r.traffic*8/1e6, r.lanes, r.worst, r.sender.Condition)
+	t.Logf("%v: missing %.4f %%, unusable %.4f %%, run %d, p99 %v, max %v, control %v, %.2f copies a frame, %.1f Mbit/s, %d connections, at worst %q, finally %q", c,
+		r.missing*100, r.unusable*100, r.run, r.p99, r.max, r.control, r.repeated, r.traffic*8/1e6, r.lanes, r.worst, r.sender.Condition)
 	return r, ear
 }
 
@@ -300,7 +318,8 @@ func (c trial) start(t *testing.T, ear *tally) (g *rig, stop func()) {
 	}
 	a, from, counted := end("a", senderIP)
 	b, to, _ := end("b", receiverIP)
-	g.path, g.counted = from.LinkTo(to), &node{metrics: counted}
+	g.path, g.back, g.counted = from.LinkTo(to), to.LinkTo(from), &node{metrics: counted}
+	g.random = rand.New(rand.NewPCG(c.seed, 1))
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	accepted := make(chan *link.Link, 1)
@@ -328,7 +347,7 @@ func (c trial) start(t *testing.T, ear *tally) (g *rig, stop func()) {
 }
 
 func (c trial) tally() *tally {
-	t := &tally{oneWay: (c.rtt + c.detour) / 2, first: rotunda.Seq(c.before()), spare: c.spare, late: map[wire.Alias][]time.Duration{}}
+	t := &tally{oneWay: (c.rtt + c.detour) / 2, first: rotunda.Seq(c.before()), spare: c.spare, step: c.step, late: map[wire.Alias][]time.Duration{}}
 	if c.capacity > 0 {
 		t.draining = int(max(4*time.Second-c.grace, 0) / frameEvery)
 	}
@@ -352,6 +371,11 @@ func (g *rig) speak(t *testing.T, n int, r *result) {
 	}
 	start, steps, change := time.Now(), min(g.streams, 40), g.before()-int(g.grace/frameEvery)
 	for seq := range n {
+		if turn := int(stepEvery / frameEvery); seq%turn == 0 {
+			d := memnet.Disorder{Detour: g.step * time.Duration(seq/turn%2), Late: g.late, LateMax: lateMax, Duplicate: g.duplicate, Random: g.random}
+			g.path.SetDisorder(d)
+			g.back.SetDisorder(d)
+		}
 		if seq == change-perSecond {
 			sent()
 		}
@@ -375,6 +399,7 @@ func (g *rig) speak(t *testing.T, n int, r *result) {
 		status := g.sender.Status()
 		r.worst, r.limited = max(r.worst, status.Condition), r.limited || status.Limit > 0
 	}
+	r.disturbed = g.path.Disturbed()
 	r.traffic = float64(sent()) * float64(perSecond) / float64(n-g.before())
 	r.sender, r.receiver, r.lanes = g.sender.Status(), g.receiver.Status(), 1+int(g.counted.count(t, `rotunda_cascade_lanes{direction="out"}`))
 }

@@ -218,6 +218,7 @@ func (w *writer) look(now time.Time) {
 	}
 	w.looked = now
 	s := w.lanes.look(now)
+	w.interval.lost += s.lost
 	if s.acked {
 		w.l.signals.laneAck.Store(true)
 	}
@@ -225,7 +226,7 @@ func (w *writer) look(now time.Time) {
 		w.interval.rtt = s.rtt
 	}
 	if now.Sub(w.regulation.measured) >= measureEvery {
-		w.regulate(now, s.lost)
+		w.regulate(now)
 	}
 }
 
