@@ -8,13 +8,14 @@ package npmpack
 import (
 	"archive/tar"
 	"bytes"
-	"compress/gzip"
 	"crypto/sha256"
 	_ "embed"
-	"errors"
+	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"maps"
+	"math"
 	"slices"
 	"time"
 )
@@ -75,14 +76,10 @@ func Pack(client fs.FS, version string) ([]byte, error) {
 	return archive(files)
 }
 
-// archive returns files as a .tgz file. It does not compress them, because a compressor's output changes between Go versions.
+// archive returns files as a .tgz file.
 func archive(files map[string][]byte) ([]byte, error) {
 	var out bytes.Buffer
-	z, err := gzip.NewWriterLevel(&out, gzip.NoCompression)
-	if err != nil {
-		return nil, err
-	}
-	w := tar.NewWriter(z)
+	w := tar.NewWriter(&out)
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if err := w.WriteHeader(&tar.Header{Name: "package/" + name, Mode: 0o644, Size: int64(len(files[name])), ModTime: modTime, Format: tar.FormatUSTAR}); err != nil {
 			return nil, err
@@ -91,6 +88,22 @@ func archive(files map[string][]byte) ([]byte, error) {
 			return nil, err
 		}
 	}
-	err = errors.Join(w.Close(), z.Close())
-	return out.Bytes(), err
+	if err := w.Close(); err != nil {
+		return nil, err
+	}
+	return storedGzip(out.Bytes()), nil
+}
+
+// storedGzip returns data as a gzip file (RFC 1952) of uncompressed blocks (RFC 1951 §3.2.4). The output of package gzip changes
+// between Go versions, even without compression, and so would the hash in the lock files of apps.
+func storedGzip(data []byte) []byte {
+	out := []byte{0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff}
+	for block := range slices.Chunk(data, math.MaxUint16) {
+		out = binary.LittleEndian.AppendUint16(append(out, 0), uint16(len(block)))
+		out = binary.LittleEndian.AppendUint16(out, ^uint16(len(block)))
+		out = append(out, block...)
+	}
+	out = append(out, 1, 0, 0, 0xff, 0xff) // an empty final block
+	out = binary.LittleEndian.AppendUint32(out, crc32.ChecksumIEEE(data))
+	return binary.LittleEndian.AppendUint32(out, uint32(len(data)))
 }

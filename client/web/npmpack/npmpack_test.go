@@ -32,6 +32,9 @@ func pack(t *testing.T, script []byte) (packed []byte, version string) {
 	for r := tar.NewReader(z); ; {
 		h, err := r.Next()
 		if err == io.EOF {
+			if _, err := io.Copy(io.Discard, z); err != nil { // it verifies the checksum
+				t.Fatal(err)
+			}
 			return packed, manifest.Version
 		}
 		if err == nil && h.Name == "package/package.json" {
@@ -46,7 +49,7 @@ func pack(t *testing.T, script []byte) (packed []byte, version string) {
 // If this hash changes, so does the package of an unchanged client, and the lock files of apps no longer match it.
 func TestPackIsStable(t *testing.T) {
 	packed, _ := pack(t, bytes.Repeat([]byte("export {};\n"), 20_000)) // several deflate blocks
-	if got, want := fmt.Sprintf("%x", sha256.Sum256(packed)), "1c575673c2cb5c599248d20e47a2376c44318d5496c40e2584b95f0b1fd0a352"; got != want {
+	if got, want := fmt.Sprintf("%x", sha256.Sum256(packed)), "f66e361b0497ea12323973f9b76d2482c3c64503101e3249446aaaeaf88935b3"; got != want {
 		t.Errorf("SHA-256 = %s, want %s", got, want)
 	}
 }
