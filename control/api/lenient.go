@@ -50,7 +50,7 @@ func (a *Router) lenient(ctx huma.Context, next func(huma.Context)) {
 			a.Refuse(w, r, err)
 			return
 		}
-		if int64(len(data)) < op.MaxBodyBytes {
+		if int64(len(data)) <= op.MaxBodyBytes {
 			data = canonicalBody(schemas, op.RequestBody.Content["application/json"].Schema, data)
 		}
 		r.Body = io.NopCloser(bytes.NewReader(data))
