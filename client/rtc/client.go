@@ -111,7 +111,7 @@ func (c *client) connect(ctx context.Context, prepare func(*client) error) (err 
 	if err := c.pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeAnswer, SDP: answer}); err != nil {
 		return fmt.Errorf("invalid SDP answer from %s: %v", c.node, err)
 	}
-	return c.awaitMedia(ctx, answer, tcp)
+	return c.awaitMedia(ctx, tcp)
 }
 
 // NoMediaError means that a node accepted a session, but that no media connection came up.
@@ -127,7 +127,7 @@ func (e *NoMediaError) Error() string {
 func (e *NoMediaError) Unwrap() error { return e.Err }
 
 // awaitMedia waits until DTLS is up. It tries the TCP candidates if UDP has not connected after udpHeadStart.
-func (c *client) awaitMedia(ctx context.Context, answer string, tcp []string) error {
+func (c *client) awaitMedia(ctx context.Context, tcp []string) error {
 	if c.cfg.MediaTimeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, c.cfg.MediaTimeout)
@@ -135,9 +135,7 @@ func (c *client) awaitMedia(ctx context.Context, answer string, tcp []string) er
 	}
 	fallback := time.NewTimer(udpHeadStart)
 	defer fallback.Stop()
-	look := time.NewTimer(hurryFirst)
-	defer look.Stop()
-	for n := 0; ; {
+	for {
 		select {
 		case <-c.connected:
 			return nil
@@ -147,11 +145,6 @@ func (c *client) awaitMedia(ctx context.Context, answer string, tcp []string) er
 			return &NoMediaError{Node: c.node, Err: ctx.Err()}
 		case <-fallback.C:
 			c.tryTCP(tcp)
-		case <-look.C:
-			c.hurry(answer, n)
-			if n++; n < hurries {
-				look.Reset(hurryFirst << n)
-			}
 		}
 	}
 }

@@ -102,18 +102,6 @@ func TestDialHurries(t *testing.T) {
 	})
 }
 
-func TestRenamed(t *testing.T) {
-	const line = "a=candidate:1 1 udp 2130706431 2001:db8::7 8081 typ host\r\n"
-	if got, ok := renamed("v=0\r\na=ice-lite\r\n"+line+"a=candidate:2 1 udp 1 192.0.2.1 8081 typ host\r\n", 3); !ok || got != "candidate:again3 1 udp 1 2001:db8::7 8081 typ srflx raddr 0.0.0.0 rport 3" {
-		t.Errorf("renamed = %q, %v", got, ok)
-	}
-	for _, none := range []string{"", "v=0\r\n", "a=candidate:", "a=candidate:1 1 udp"} {
-		if got, ok := renamed(none, 0); ok {
-			t.Errorf("renamed(%q) = %q", none, got)
-		}
-	}
-}
-
 // A speaker is shown all the time that the node lives, though they say nothing, and sees at once when it is not.
 func TestPulse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
