@@ -180,6 +180,16 @@ func (m *Mesh) lose(from, to *Node, share float64) (undo func()) {
 	}
 }
 
+// Disturb delays, reorders or duplicates the UDP packets between two nodes, in both directions, until restore is called.
+func (m *Mesh) Disturb(a, b *Node, d memnet.Disorder) (restore func()) {
+	set := func(d memnet.Disorder) {
+		a.LinkTo(b).SetDisorder(d)
+		b.LinkTo(a).SetDisorder(d)
+	}
+	set(d)
+	return m.fault("disorder", []*Node{a, b}, func() { set(memnet.Disorder{}) })
+}
+
 // BlockUDP drops all UDP packets between n and the other nodes until restore is called. TCP and the log still work.
 func (m *Mesh) BlockUDP(n *Node) (restore func()) {
 	var undo []func()

@@ -2,6 +2,7 @@ package meshtest
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -126,6 +127,15 @@ var faultKinds = []faultKind{
 	}},
 	{"congestion", unreachable, 2, false, congest},
 	{"smaller MTU", 0, 1, false, shrinkMTU},
+	{"late packets", 0, 2, false, func(s *story, r *rand.Rand, f *fault) func() {
+		return s.disorder(r, f, memnet.Disorder{Late: pick(r, []float64{.01, .05}), LateMax: 300 * time.Millisecond})
+	}},
+	{"duplicated packets", 0, 2, false, func(s *story, r *rand.Rand, f *fault) func() {
+		return s.disorder(r, f, memnet.Disorder{Duplicate: pick(r, []float64{.02, .5}), LateMax: 300 * time.Millisecond})
+	}},
+	{"longer route", 0, 2, false, func(s *story, r *rand.Rand, f *fault) func() {
+		return s.disorder(r, f, memnet.Disorder{Detour: between(r, 20*time.Millisecond, 100*time.Millisecond)})
+	}},
 
 	{"DNS fails", dnsFails, 2, false, func(_ *story, r *rand.Rand, f *fault) func() {
 		f.oneOrAll(r)
@@ -283,6 +293,19 @@ func congest(_ *story, r *rand.Rand, f *fault) (end func()) {
 	pick(r, []func(time.Duration){link.Stall, link.Interrupt})(length)
 	f.length = max(f.length, length)
 	return func() { link.SetLimits(memnet.Limits{}) }
+}
+
+// disorder disturbs the packets between one node and the others, in both directions.
+func (s *story) disorder(r *rand.Rand, f *fault, d memnet.Disorder) (end func()) {
+	nodes := f.take(len(f.servers))
+	f.take(1)
+	f.name += fmt.Sprintf(", %g %% late, %g %% twice, %v longer", 100*d.Late, 100*d.Duplicate, d.Detour)
+	d.Random = rand.New(rand.NewPCG(r.Uint64(), 0))
+	var undo []func()
+	for _, other := range nodes[1:] {
+		undo = append(undo, s.Disturb(nodes[0], other, d))
+	}
+	return s.fault(f.name, nodes[:1], undo...)
 }
 
 // shrinkMTU puts one node behind a tunnel.

@@ -15,6 +15,7 @@ import (
 	"rotunda/client/participant"
 	"rotunda/client/sink"
 	"rotunda/client/source"
+	"rotunda/internal/network/memnet"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/meshtest"
 )
@@ -105,6 +106,30 @@ func TestPCMPipesFailOver(t *testing.T) {
 			if got := pipedToneLength(out.Bytes(), hertz); got < 2*time.Second {
 				t.Errorf("bob received %v Hz for %v, want at least 2s", hertz, got)
 			}
+		}
+	})
+}
+
+// The path between two continents loses 5 % of its packets, delays 1 % by up to 300 ms, and duplicates 1 %.
+func TestSpeechCrossesABadPath(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.Start(t, "us-east", "ap-south")
+		near, far := m.Nth(0), m.Nth(1)
+		ada := near.Guest("ada")
+		room := ada.CreateRoom()
+		m.Lose(near, far, .05)
+		m.Disturb(near, far, memnet.Disorder{Late: .01, LateMax: 300 * time.Millisecond, Duplicate: .01, Random: m.Rand("disorder")})
+		var wav bytes.Buffer
+		noError(t, pcm.WriteWAV(&wav, pcm.Rate, pcm.Speech(1, 70*pcm.Rate)))
+		speaker := meshtest.SpeakFile(t, ada, room, wav.Bytes())
+		far.Guest("bob").Listen(room)
+		time.Sleep(10 * time.Second) // the link measures the loss
+		cyd := far.Guest("cyd").ListenWith(room, participant.ListenOptions{Placement: participant.Placement{Pin: true}})
+		noError(t, speaker.Wait())
+		s := cyd.Stop()
+		if s.Expected < 2000 || 1000*(s.Missing+s.Late) > s.Expected || near.LinkTo(far).Disturbed().Late < 10 {
+			t.Errorf("got %+v on a path with %+v, want at most 0.1 %% missing or late", s, near.LinkTo(far).Disturbed())
 		}
 	})
 }
