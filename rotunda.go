@@ -30,6 +30,19 @@ type SSRC uint32
 // Seq is an extended sequence number (RFC 3550 §A.1): it counts frames of one stream epoch and never wraps.
 type Seq uint64
 
+// Session identifies a microphone session. It is the high half of the session's sequence numbers, so every copy of a frame names
+// its session, even if the two sides of a partition have assigned the same epoch. It is 0 in frames of release 0.9.0 and earlier.
+type Session uint32
+
+// SessionMax is the highest Session whose sequence numbers the wire can carry.
+const SessionMax Session = 1<<30 - 1
+
+// Session returns the microphone session that a frame with this number belongs to.
+func (s Seq) Session() Session { return Session(s >> 32) }
+
+// Base returns the number before the session's first frame.
+func (s Session) Base() Seq { return Seq(s) << 32 }
+
 // Epoch counts the incarnations of a stream: each new publication of a track has a higher one, and a receiver that has
 // heard epoch n takes nothing older.
 type Epoch uint32

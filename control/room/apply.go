@@ -307,7 +307,7 @@ func (s *State) applyPublished(e Event) {
 	}
 	put(&s.voices, e.User, v)
 	s.change(e.User, func(p *Participant) {
-		p.Live, p.Node, p.Epoch, p.Lost, p.Counted = true, e.Node, e.Epoch, time.Time{}, e.Counted
+		p.Live, p.Node, p.Epoch, p.Session, p.Lost, p.Counted = true, e.Node, e.Epoch, e.Session, time.Time{}, e.Counted
 	})
 	s.applyPresent(e.User, e.Node)
 }

@@ -163,9 +163,10 @@ type Publish struct {
 	Node      rotunda.NodeID
 	Edge      bool // Node is an edge
 	Device    Device
-	Counted   bool          // the node reports the session's runs; those of release 0.8.0 do not
-	Reconnect bool          // the client reconnects automatically, so it must not replace another device
-	Resumes   rotunda.Epoch // if not 0, the session is the one with this epoch, which the log has dropped; see DroppedMic
+	Session   rotunda.Session `json:",omitempty"`
+	Counted   bool            // the node reports the session's runs; those of release 0.8.0 do not
+	Reconnect bool            // the client reconnects automatically, so it must not replace another device
+	Resumes   rotunda.Epoch   // if not 0, the session is the one with this epoch, which the log has dropped; see DroppedMic
 }
 
 // Unpublish says that User's mic session of that Epoch is over. It changes nothing where there is a newer one.

@@ -356,7 +356,7 @@ func (c Publish) open(d *draft) error {
 		return err
 	}
 	moves := d.stage[u].Live || c.Resumes != 0 // to another node, say: that is no entry
-	d.emit(Event{Type: EventPublished, User: u, Node: c.Node, Edge: c.Edge, Epoch: d.nextMicEpoch(u), Device: c.Device.ID, Counted: c.Counted})
+	d.emit(Event{Type: EventPublished, User: u, Node: c.Node, Edge: c.Edge, Epoch: d.nextMicEpoch(u), Device: c.Device.ID, Counted: c.Counted, Session: c.Session})
 	if d.Details.Policy.MuteOnEntry && !moves && !d.Muted(u) {
 		d.emitAsNode(Event{Type: EventMuted, User: u})
 	}

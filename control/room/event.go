@@ -219,10 +219,11 @@ type Event struct {
 	// WithdrawnAt is the original time of a withdrawal of consent that was repeated after a restore.
 	WithdrawnAt time.Time `json:"withdrawnAt,omitzero"`
 
-	// Counted is that of Publish. Run and Position are those of ReportRun, whose event is an EventSettled.
-	Counted  bool   `json:"counted,omitempty"`
-	Run      *Run   `json:"run,omitempty"`
-	Position uint64 `json:"position,omitempty"`
+	// Counted and Session are those of Publish. Run and Position are those of ReportRun, whose event is an EventSettled.
+	Counted  bool            `json:"counted,omitempty"`
+	Session  rotunda.Session `json:"session,omitempty"`
+	Run      *Run            `json:"run,omitempty"`
+	Position uint64          `json:"position,omitempty"`
 
 	NewGuest   bool        `json:"newGuest,omitempty"` // see State.IsNewGuest
 	Question   *Question   `json:"question,omitempty"`
@@ -295,7 +296,7 @@ const EventWithheld EventType = "withheld"
 func (e Event) For(s *State, u rotunda.UserID) Event {
 	e.Series = nil // its seed is secret
 	e.Network, e.GuestSince, e.Entrants = "", time.Time{}, nil
-	e.Counted, e.Run, e.Position = false, nil, 0
+	e.Counted, e.Session, e.Run, e.Position = false, 0, nil, 0
 	if e.Captions != nil {
 		public := *e.Captions
 		public.KeyHash, e.Captions = "", &public

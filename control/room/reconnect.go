@@ -34,7 +34,7 @@ func (d *draft) publishOffline(c Publish) error {
 // applies only to the session that it was made for, so in a conflict the side with the control log wins.
 func (s *State) reconnectApplies(e Event, out *Event) bool {
 	p := s.stage[e.User]
-	out.Node, out.Edge, out.Epoch, out.Device, out.Counted = e.Node, e.Edge, e.Epoch, e.Device, e.Counted
+	out.Node, out.Edge, out.Epoch, out.Device, out.Counted, out.Session = e.Node, e.Edge, e.Epoch, e.Device, e.Counted, e.Session
 	switch {
 	case !s.CanSpeak(e.User) || e.Node.Valid() != nil:
 		return false

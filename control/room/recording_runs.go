@@ -27,7 +27,7 @@ type Run struct {
 	Language string         `json:"language,omitempty"` // of an interpreter
 	From     int64          `json:"from"`               // like Frame.Origin
 	Until    int64          `json:"until,omitempty"`    // 0 while a pending run lasts
-	Pending  uint64         `json:"pending,omitempty"`  // the event that opened the run, until it is reported; the fields below are then 0
+	Pending  uint64         `json:"pending,omitempty"`  // the event that opened the run, until it is reported; First is then its session's base
 
 	First   rotunda.Seq `json:"first,omitempty"`
 	End     rotunda.Seq `json:"end,omitempty"`     // the number after the last frame
@@ -35,7 +35,7 @@ type Run struct {
 	Longest rotunda.Seq `json:"longest,omitempty"` // the most consecutive ones
 	Early   rotunda.Seq `json:"early,omitempty"`   // how many of the first frames may have reached the recorders before the decision that began the run
 	Late    rotunda.Seq `json:"late,omitempty"`    // how many of the last ones may have reached them after the decision that ended it
-	Broken  bool        `json:"broken,omitempty"`  // the connection failed, so the speaker may have continued
+	Broken  bool        `json:"broken,omitempty"`  // the connection failed or was replaced, so the speaker may have continued
 }
 
 func (r Run) sameSession(other Run) bool {
@@ -87,7 +87,7 @@ func (s *State) Records(p Participant) bool {
 func (s *State) currentRuns() (runs []Run) {
 	for u, p := range s.stage {
 		if p.Counted && s.Records(p) {
-			runs = append(runs, Run{SSRC: p.SSRC, Epoch: p.Epoch, Node: p.Node, Language: s.Interprets(u)})
+			runs = append(runs, Run{SSRC: p.SSRC, Epoch: p.Epoch, Node: p.Node, Language: s.Interprets(u), First: p.Session.Base()})
 		}
 	}
 	slices.SortFunc(runs, func(a, b Run) int { return cmp.Compare(a.SSRC, b.SSRC) })
@@ -104,7 +104,7 @@ func (s *State) trackRuns(e Event, before []Run) {
 		return e.replaces(r) || e.Type == EventRecordRefused && r.SSRC == s.SSRC(e.User)
 	})
 	for i, r := range runs {
-		if r.Until == 0 && !slices.Contains(now, Run{SSRC: r.SSRC, Epoch: r.Epoch, Node: r.Node, Language: r.Language}) {
+		if r.Until == 0 && !slices.Contains(now, Run{SSRC: r.SSRC, Epoch: r.Epoch, Node: r.Node, Language: r.Language, First: r.First}) {
 			runs[i].Until = e.At.UnixMicro()
 		}
 	}

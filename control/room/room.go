@@ -190,7 +190,8 @@ type Participant struct {
 	Counted bool    `json:",omitempty"` // the node of the latest mic session reports its runs
 	Trusted bool    `json:",omitempty"` // may unmute during the current raid
 
-	Skeletons Skeletons `json:"-"` // of Name
+	Session   rotunda.Session `json:",omitempty"` // of the latest mic session
+	Skeletons Skeletons       `json:"-"`          // of Name
 }
 
 // Ask is a request to speak.

@@ -3,6 +3,7 @@ package rooms
 import (
 	"context"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -46,6 +47,7 @@ type mic struct {
 	backstage *cascade.Publication // the previous stream, for a few seconds after the room has gone live
 	now       time.Time            // when the gate was last called
 	last      time.Time            // when a packet was last forwarded
+	id        rotunda.Session      // never changes
 	steps     stepFilter
 	gate      ingest.Gate
 	timer     *time.Timer    // calls gate.Tick; nil until a packet has to wait
@@ -73,7 +75,7 @@ type mic struct {
 }
 
 func newMic(user rotunda.UserID, set *metrics.Set) *mic {
-	m := &mic{user: user, metrics: set}
+	m := &mic{user: user, metrics: set, id: 1 + rand.N(rotunda.SessionMax)}
 	m.gate = *ingest.New(m, new(opus.Reframer))
 	return m
 }
@@ -126,6 +128,7 @@ func (m *mic) tick() {
 // Frame implements ingest.Sink. The gate is open only while m.pub is set. The caller holds m.mu.
 func (m *mic) Frame(f *rotunda.Frame, spoken time.Time) {
 	origin := spoken
+	f.Seq += m.id.Base()
 	if m.timeline != nil {
 		roomNow := m.timeline.at(m.now)
 		if !m.steps.admits(f.Seq, m.now, roomNow) {

@@ -59,7 +59,7 @@ func (r *server) resume(ctx context.Context, m *mic) {
 	if time.Since(m.resumed) > 2*resumeBackoffMax {
 		m.backoff = wait.Backoff{Min: resumeEvery, Max: resumeBackoffMax}
 	}
-	cmd := room.Publish{Node: r.cfg.Node, Device: m.device, Resumes: m.epoch, Counted: true}
+	cmd := room.Publish{Node: r.cfg.Node, Device: m.device, Session: m.id, Resumes: m.epoch, Counted: true}
 	for delay := m.backoff.Next(); ; delay = resumeEvery {
 		select {
 		case <-ctx.Done():

@@ -86,7 +86,7 @@ func unmutesAtStart(state *room.State, u rotunda.UserID) bool {
 // releases r.
 func (rs *Rooms) runMic(r *server, m *mic, actor room.Actor, cmd room.Publish, unmute bool) {
 	s := m.session
-	m.actor, m.device = actor, cmd.Device
+	m.actor, m.device, cmd.Session = actor, cmd.Device, m.id
 	rs.sessions.speakers.Add(1)
 	cleanup := func(ctx context.Context) {
 		rs.sessions.speakers.Add(-1)

@@ -142,7 +142,7 @@ func (ps *pulls) set(want []desired.Pull) {
 	keep := map[rotunda.StreamID]*pulled{}
 	for _, w := range want {
 		p := ps.have[w.Stream]
-		if p != nil && p.Origin == w.Origin && p.SSRC == w.SSRC {
+		if p != nil && p.Origin == w.Origin && p.SSRC == w.SSRC && p.Session == w.Session {
 			ps.mute(p, w.Muted)
 			keep[w.Stream] = p
 			continue

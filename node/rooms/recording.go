@@ -47,7 +47,7 @@ const recordOverlap = 2 * time.Second
 // record starts or stops this node's recorder. The home and the standby record while recording is on. The caller holds r.mu.
 func (r *server) record() {
 	recorder, s := r.cfg.recorder, r.state
-	if recorder == nil {
+	if recorder == nil || r.closed {
 		return
 	}
 	now := time.Now()
@@ -71,6 +71,15 @@ func (r *server) record() {
 		h.record(&recordingTarget{sink, from})
 	}
 	recorder.Observe(s)
+}
+
+// stopRecorder stops the recorder of a room whose server has shut down. If the room has a new server, the recorder belongs to that one.
+func (rs *Rooms) stopRecorder(id rotunda.RoomID) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if rs.cfg.recorder != nil && rs.served[id] == nil {
+		rs.cfg.recorder.Stop(id)
+	}
 }
 
 // recordingTarget describes what is recorded in a room.

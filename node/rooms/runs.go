@@ -61,25 +61,28 @@ func (r *server) beginRuns() {
 func (r *server) endRuns() {
 	for _, m := range slices.AppendSeq(slices.Clone(r.oldMics), maps.Values(r.mics)) {
 		if m.run != nil && (!r.countable(m) || m.run.Run.Language != r.state.Interprets(m.user)) {
-			r.endRun(m, r.state.MicEpoch(m.user) != m.epoch)
+			r.endRun(m, false)
 		}
 	}
 }
 
-// endRun reports the current run of m, if it has one. closed is set if the session has ended or was replaced. The caller holds r.mu.
+// endRun reports the current run of m, if it has one. closed is set if the session has ended. The caller holds r.mu.
 func (r *server) endRun(m *mic, closed bool) {
 	m.mu.Lock()
 	c, silent, stalled := m.run, time.Since(m.last), m.stalledFor(time.Now()) >= gaps.OutageMin
 	m.run = nil
 	m.mu.Unlock()
-	if c != nil {
-		if stalled {
-			c.AddUnknown(silent)
-		}
-		c.Run.Late, c.Run.Broken = r.inFlight(), closed && stalled || r.state.DroppedMic(m.user, r.cfg.Node, m.epoch)
-		c.report.Run, c.report.Position = c.Run, r.state.Seq
-		r.reportRun(c.report)
+	if c == nil {
+		return
 	}
+	replaced := r.state.MicEpoch(m.user) != m.epoch
+	sending := m.lease != nil && silent < stallInPause // an audio socket or a pipe may send nothing in a pause
+	c.Run.Broken = (closed || replaced) && stalled || replaced && sending || r.state.DroppedMic(m.user, r.cfg.Node, m.epoch)
+	if stalled {
+		c.AddUnknown(silent)
+	}
+	c.report.Run, c.report.Position = c.Finish(r.timeline.at(time.Now()), r.inFlight()), r.state.Seq
+	r.reportRun(c.report)
 }
 
 // closeRuns reports that an unpublished session has no further runs. The log may have opened one that ended before this node saw it.

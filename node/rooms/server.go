@@ -95,6 +95,7 @@ func (r *server) run(ctx context.Context, done func()) {
 		cancel()
 		r.timer.stop()
 		r.shutDown()
+		r.rooms.stopRecorder(r.id)
 		done()
 	})
 }
@@ -283,7 +284,7 @@ func desiredRoom(s *room.State) desired.Room {
 			v.Backstage = append(v.Backstage, p.User)
 		}
 		if p.Live && s.CanSpeak(p.User) {
-			speaker := desired.Speaker{User: p.User, SSRC: p.SSRC, Node: p.Node, Epoch: p.Epoch, Muted: p.Muted, Ceiling: s.HasCeiling(p.User)}
+			speaker := desired.Speaker{User: p.User, SSRC: p.SSRC, Node: p.Node, Epoch: p.Epoch, Session: p.Session, Muted: p.Muted, Ceiling: s.HasCeiling(p.User)}
 			if v.Live { // backstage, interpreters take part in the sound check like other speakers
 				speaker.Language = s.Interprets(p.User)
 			}
@@ -354,5 +355,8 @@ func (r *server) shutDown() {
 	if r.home != nil {
 		r.home.close()
 		r.home = nil
+	}
+	for h := range r.leaving {
+		h.record(nil)
 	}
 }

@@ -242,9 +242,8 @@ func (r *server) retire(h *home, d desired.Duties) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		delete(r.leaving, h)
-		if h.record(nil); !r.closed {
-			r.record()
-		}
+		h.record(nil)
+		r.record()
 	}) {
 		h.close()
 		return

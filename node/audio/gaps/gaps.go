@@ -54,6 +54,12 @@ func (t *Tally) AddUnknown(d time.Duration) {
 	}
 }
 
+// Finish returns the run, which ends now. Only frames that were spoken within inFlight frames before now may still be on their way.
+func (t *Tally) Finish(now time.Time, inFlight rotunda.Seq) room.Run {
+	t.Run.Late = inFlight - min(inFlight, rotunda.Seq(max(now.UnixMicro()-t.Run.Until, 0)/frameMicros))
+	return t.Run
+}
+
 // A Span holds the frames with the numbers from First up to End, which were spoken between the times From and Until.
 type Span struct {
 	First, End  rotunda.Seq

@@ -3,6 +3,7 @@ package gaps
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -90,6 +91,17 @@ func TestMissing(t *testing.T) {
 	} {
 		if got := Missing(run, c.stored); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+// A node that was frozen learns of a decision long after its last frame, so that frame cannot be in flight.
+func TestOnlyRecentFramesMayBeInFlight(t *testing.T) {
+	for now, want := range map[rotunda.Seq]rotunda.Seq{90: 50, 101: 50, 121: 30, 300: 0} {
+		var tally Tally
+		tally.Add(frame(100))
+		if got := tally.Finish(time.UnixMicro(frame(now).Origin), 50).Late; got != want {
+			t.Errorf("at frame %d, %d frames may be in flight, want %d", now, got, want)
 		}
 	}
 }

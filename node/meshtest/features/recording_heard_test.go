@@ -11,6 +11,8 @@ import (
 
 	"rotunda"
 	"rotunda/client/api"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 	"rotunda/node/feature/recording/store"
 	"rotunda/node/meshtest"
 	"rotunda/node/rooms"
@@ -398,4 +400,79 @@ func TestGapsOfACutOffEdgeFollowTheRecording(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The host moves to the third node, which replaces the standby. That node has no other reason to serve the room.
+func TestReplacedStandbyCompletesItsCopy(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m, us, eu, ap := meshtest.ThreeContinents(t)
+		ada := us.Guest("ada")
+		room := ada.CreateRoomWithStandby(eu)
+		ada.Expect(http.StatusOK, "POST", api.RoomPath(room, "/recording"), "")
+		ada.Speak(room, 440)
+		m.Await("the standby records", func() bool { return len(recordedPackets(t, room, eu)) >= 50 })
+		ada.At(ap).Speak(room, 440)
+		m.Await("the standby is replaced", func() bool { return ada.View(room).Home == ap.ID && ada.Standby(room) == us })
+		time.Sleep(10 * time.Second)
+		ada.EndRoom(room)
+		time.Sleep(20 * time.Second)
+		var index struct{ Complete bool }
+		if noError(t, ada.Call(t.Context(), "GET", api.RoomPath(room, "/recording"), nil, &index)); !index.Complete {
+			t.Error("the replay is incomplete 20 s after the end")
+		}
+	})
+}
+
+// A speaker's node freezes, and the speaker reconnects. After the thaw, the old node forwards what the speaker had sent to it.
+func TestGapsMatchTheAudioAfterAFreeze(t *testing.T) {
+	t.Parallel()
+	for i, place := range []string{"standby", "third node"} {
+		meshtest.Scenario(t, place, func(t *testing.T) {
+			m, us, eu, _ := meshtest.ThreeContinents(t)
+			frozen := m.Nth(i + 1)
+			ada, bob := us.Guest("ada"), frozen.Guest("bob")
+			room := ada.CreateRoomWithStandby(eu)
+			ada.Expect(http.StatusOK, "POST", api.RoomPath(room, "/recording"), "")
+			bob.JoinStage(room, ada)
+			bob.Expect(http.StatusOK, "PUT", api.RoomPath(room, "/recording/agreement"), "")
+			speaker := bob.SpeakWithFailover(room, 440)
+			m.Await("the home records", func() bool { return len(recordedPackets(t, room, us)) >= 100 })
+			thaw := m.Freeze(frozen)
+			time.Sleep(4 * time.Second)
+			thaw()
+			time.Sleep(5 * time.Second)
+			if speaker.Logged("reconnecting") == 0 {
+				t.Fatal("the speaker has not reconnected")
+			}
+			var listed time.Duration
+			for _, g := range endWithGaps(m, ada, room) {
+				listed += g.Until.Sub(g.From)
+			}
+			missing := silenceWithin(t, ada, room, 440)
+			if t.Logf("%v are missing, and %v are listed", missing, listed); (listed - missing).Abs() > 100*time.Millisecond {
+				t.Errorf("the replay lacks %v of audio, and lists gaps of %v", missing, listed)
+			}
+			_ = speaker.Wait() // it reports the end of the room
+		})
+	}
+}
+
+// silenceWithin returns for how long a tone is interrupted in a replay, including the silence that was removed.
+func silenceWithin(t *testing.T, host *meshtest.User, id rotunda.RoomID, hertz float64) time.Duration {
+	t.Helper()
+	var index struct{ Skips []struct{ Length float64 } }
+	noError(t, host.Call(t.Context(), "GET", api.RoomPath(id, "/recording"), nil, &index))
+	file := host.Expect(http.StatusOK, "GET", api.RoomPath(id, "/recording.opus"), "")
+	samples, err := opus.DecodeFile(strings.NewReader(file), 60*pcm.Rate)
+	noError(t, err)
+	var frames []byte
+	for frame := range slices.Chunk(samples, rotunda.FrameTicks) {
+		frames = append(frames, map[bool]byte{true: '#', false: ' '}[pcm.ToneAmplitude(frame, hertz) > .03])
+	}
+	silence := time.Duration(strings.Count(strings.TrimSpace(string(frames)), " ")) * rotunda.FrameDuration
+	for _, skip := range index.Skips {
+		silence += time.Duration(skip.Length * float64(time.Second))
+	}
+	return silence
 }

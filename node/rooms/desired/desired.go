@@ -41,6 +41,7 @@ type Speaker struct {
 	Epoch rotunda.Epoch  // of the session: a newer one takes the place of an older
 	Muted bool
 
+	Session  rotunda.Session
 	Ceiling  bool   // the loudness ceiling applies
 	Language string // the channel of an interpreter; empty: the floor
 }
@@ -69,6 +70,8 @@ type Pull struct {
 	Stream rotunda.StreamID
 	Origin rotunda.NodeID
 	SSRC   rotunda.SSRC // of the speaker; 0 for the program
+	// Session is the speaker's. It differs if a node has assigned an epoch twice.
+	Session rotunda.Session
 	// Muted: what arrives is dropped. The stream is pulled all the same, so that the first word after unmuting is heard.
 	Muted bool
 	// Language is the channel of an interpreter's microphone. It is empty for all other streams.
@@ -206,7 +209,7 @@ func Of(r Room, l Local) Duties {
 // Pulls returns the microphones of all speakers, sorted by user.
 func (r Room) Pulls() (pulls []Pull) {
 	for _, s := range r.sortedSpeakers() {
-		pulls = append(pulls, Pull{Stream: r.stream(s), Origin: s.Node, SSRC: s.SSRC, Muted: s.Muted, Language: s.Language})
+		pulls = append(pulls, Pull{Stream: r.stream(s), Origin: s.Node, SSRC: s.SSRC, Session: s.Session, Muted: s.Muted, Language: s.Language})
 	}
 	return pulls
 }

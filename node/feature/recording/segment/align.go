@@ -39,7 +39,7 @@ type Placed struct {
 // Align reads each source once, and holds only the segments around the current position. It returns the number of
 // unreadable sources and the first error of out.
 func Align(sources []Source, out func(Placed) error) (unread int, err error) {
-	a := aligner{sources: slices.Clone(sources), sessions: map[rotunda.Epoch][]*session{}}
+	a := aligner{sources: slices.Clone(sources), sessions: map[sessionID][]*session{}}
 	slices.SortStableFunc(a.sources, func(a, b Source) int { return cmp.Compare(a.Begun, b.Begun) })
 	var end Ticks // of the last packet that was sent
 	for p, ok := a.next(); ok; p, ok = a.next() {
@@ -57,8 +57,8 @@ func Align(sources []Source, out func(Placed) error) (unread int, err error) {
 type aligner struct {
 	sources  []Source // not read yet, the earliest first
 	unread   int
-	sessions map[rotunda.Epoch][]*session // see restarts
-	active   []*session                   // the sessions that have queued packets
+	sessions map[sessionID][]*session // see restarts
+	active   []*session               // the sessions that have queued packets
 }
 
 // next removes and returns the packet with the earliest position. It reports false at the end.
@@ -101,13 +101,17 @@ func (a *aligner) read(source Source) {
 		a.unread++
 		return
 	}
+	var changed []*session
 	for _, p := range packets {
-		s := a.sessionOf(source.Epoch, p)
+		s := a.sessionOf(sessionID{source.Track, p.Seq.Session()}, p)
+		if !slices.Contains(changed, s) {
+			changed = append(changed, s)
+		}
 		if q, ok := newQueued(p); ok && (!s.started || p.Seq > s.last.Seq) {
 			s.queue = append(s.queue, q)
 		}
 	}
-	for _, s := range a.sessions[source.Epoch] {
+	for _, s := range changed {
 		slices.SortFunc(s.queue, func(a, b queued) int { return cmp.Compare(a.Seq, b.Seq) })
 		s.queue = slices.CompactFunc(s.queue, func(a, b queued) bool { return a.Seq == b.Seq })
 		if len(s.queue) > 0 && !slices.Contains(a.active, s) {
@@ -116,10 +120,10 @@ func (a *aligner) read(source Source) {
 	}
 }
 
-// restarts reports whether a packet belongs to a later session than newest, although both have the same epoch. The two sides of a
-// partition can assign the same epoch, and each session numbers its packets from 1. first is an early packet of newest's session.
+// restarts reports whether a packet belongs to a later session than newest, although both have the same epoch. first is an early packet of
+// newest's session. It is needed for recordings of release 0.9.0 and earlier, whose sessions have no ID and number their packets from 1.
 func restarts(p, first, newest Packet) bool {
-	return p.Seq <= newest.Seq && p.Origin-newest.Origin > stepMin.Microseconds() && (p.conflicts(first) || !p.precedes(newest))
+	return p.Seq.Session() == 0 && p.Seq <= newest.Seq && p.Origin-newest.Origin > stepMin.Microseconds() && (p.conflicts(first) || !p.precedes(newest))
 }
 
 // conflicts reports whether two packets have the same number but different timestamps, or numbers and nearby timestamps in different orders.
@@ -142,18 +146,18 @@ func (p Packet) precedes(other Packet) bool {
 func (p Packet) numbers() Packet { return Packet{Seq: p.Seq, Timestamp: p.Timestamp, Origin: p.Origin} }
 
 // sessionOf returns the session to which a packet belongs.
-func (a *aligner) sessionOf(epoch rotunda.Epoch, p Packet) *session {
-	all := a.sessions[epoch]
+func (a *aligner) sessionOf(id sessionID, p Packet) *session {
+	all := a.sessions[id]
 	i := len(all) - 1
 	for i > 0 && p.Origin < all[i].begun {
 		i--
 	}
 	if i < 0 || i == len(all)-1 && restarts(p, all[i].first, all[i].newest) {
-		s := &session{epoch: epoch, begun: p.Origin, first: p.numbers(), newest: p.numbers()}
+		s := &session{epoch: id.Epoch, begun: p.Origin, first: p.numbers(), newest: p.numbers()}
 		if i >= 0 {
 			s.begun = (p.Origin + all[i].newest.Origin) / 2
 		}
-		a.sessions[epoch] = append(all, s)
+		a.sessions[id] = append(all, s)
 		return s
 	}
 	if p.Seq > all[i].newest.Seq {

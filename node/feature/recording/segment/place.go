@@ -20,7 +20,7 @@ const (
 
 // placer puts packets on the grid of slots. They keep the spacing of their RTP timestamps, and Origin corrects that in pauses.
 type placer struct {
-	tracks map[Track]*placement
+	tracks map[sessionID]*placement
 	latest map[rotunda.SSRC]*placement // the session of each speaker's latest packet
 }
 
@@ -42,10 +42,11 @@ func placerStart(t Ticks) Ticks {
 func (pl *placer) place(packets []trackPacket) (at Ticks, ok bool) {
 	p := &packets[0]
 	period := p.arrival.floor(ticks(anchorPeriod))
-	t, known := pl.tracks[p.Track]
+	id := sessionID{p.Track, p.Seq.Session()}
+	t, known := pl.tracks[id]
 	if known = known && !restarts(p.Packet, t.first, Packet{Seq: t.seq, Timestamp: t.expected, Origin: t.arrived.Micros()}); !known {
 		t = &placement{first: p.numbers(), end: leastDelayed(packets).round(frameTicks), expected: p.Timestamp, spoke: p.Timestamp, period: period}
-		pl.tracks[p.Track] = t
+		pl.tracks[id] = t
 	}
 	gap := Ticks(int32(p.Timestamp - t.expected))
 	if p.Seq == t.seq+1 && gap.abs() <= frameTicks*3/4 { // earlier releases stored the sender's uneven timestamps

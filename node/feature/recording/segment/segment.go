@@ -58,7 +58,13 @@ type Packet struct {
 // Track identifies the track whose packets a segment holds.
 type Track struct {
 	SSRC  rotunda.SSRC  `json:"ssrc"`
-	Epoch rotunda.Epoch `json:"epoch"` // identifies the microphone session; each session has its own sequence numbers
+	Epoch rotunda.Epoch `json:"epoch"` // of the microphone session
+}
+
+// sessionID identifies a microphone session. Each has its own sequence numbers and timestamps.
+type sessionID struct {
+	Track
+	rotunda.Session
 }
 
 // Backfill is the epoch of the packets that a speaker has uploaded after an outage. Their sequence numbers and timestamps

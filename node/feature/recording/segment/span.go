@@ -85,7 +85,7 @@ func NewSpans(sources []Source, from Ticks) *Spans {
 	start := placerStart(from.Cell().Add(-lookback)).Micros()
 	sources = slices.DeleteFunc(slices.Clone(sources), func(s Source) bool { return s.Begun < start-SegmentMax.Microseconds() })
 	slices.SortStableFunc(sources, func(a, b Source) int { return cmp.Compare(a.Begun, b.Begun) })
-	return &Spans{sources: sources, start: start, cell: from.Cell(), placer: placer{map[Track]*placement{}, map[rotunda.SSRC]*placement{}}}
+	return &Spans{sources: sources, start: start, cell: from.Cell(), placer: placer{map[sessionID]*placement{}, map[rotunda.SSRC]*placement{}}}
 }
 
 // Next returns the next span that has packets, and false after the last one.

@@ -68,26 +68,31 @@ func TestEveryPacketOnce(t *testing.T) {
 	})
 }
 
-// Both sides of a partition have assigned the same epoch, so the numbers of the second session repeat those of the first.
+// Both sides of a partition have assigned the same epoch. Without IDs, the numbers of the second session repeat those of the first.
 func TestTwoSessionsInOneEpoch(t *testing.T) {
-	t.Run("unrelated timestamps", func(t *testing.T) { testTwoSessionsInOneEpoch(t, 1<<30, [2]int{}) })
-	t.Run("timestamps like those of late packets", func(t *testing.T) { testTwoSessionsInOneEpoch(t, -3*48000, [2]int{}) })
-	t.Run("the second lacks its first packet", func(t *testing.T) { testTwoSessionsInOneEpoch(t, -3*48000, [2]int{0, 1}) })
-	t.Run("the first lacks its first packet", func(t *testing.T) { testTwoSessionsInOneEpoch(t, 48000, [2]int{1, 0}) })
+	t.Run("unrelated timestamps", func(t *testing.T) { testTwoSessionsInOneEpoch(t, 1<<30, [2]int{}, 0) })
+	t.Run("timestamps like those of late packets", func(t *testing.T) { testTwoSessionsInOneEpoch(t, -3*48000, [2]int{}, 0) })
+	t.Run("the second lacks its first packet", func(t *testing.T) { testTwoSessionsInOneEpoch(t, -3*48000, [2]int{0, 1}, 0) })
+	t.Run("the first lacks its first packet", func(t *testing.T) { testTwoSessionsInOneEpoch(t, 48000, [2]int{1, 0}, 0) })
+	t.Run("the second has a lower ID", func(t *testing.T) { testTwoSessionsInOneEpoch(t, 0, [2]int{}, 7) })
 }
 
 // testTwoSessionsInOneEpoch shifts the second session's timestamps. lost is the number of packets that each session lacks at its start.
-func testTwoSessionsInOneEpoch(t *testing.T, shift int, lost [2]int) {
+func testTwoSessionsInOneEpoch(t *testing.T, shift int, lost [2]int, id rotunda.Session) {
 	var sources []segment.Source
 	for session := range 2 {
 		packets := make([]segment.Packet, 200)
 		for i := range packets {
 			packets[i] = segment.Packet{
-				Seq: rotunda.Seq(i + 1), Timestamp: uint32(session*shift + i*rotunda.FrameTicks), Origin: began.UnixMicro() + int64(250*session+i)*20_000,
-				Level: 20, Payload: binary.BigEndian.AppendUint32([]byte{0xf8}, uint32(i)),
+				Seq: (id >> session).Base() + rotunda.Seq(i+1), Timestamp: uint32(session*shift + i*rotunda.FrameTicks),
+				Origin: began.UnixMicro() + int64(250*session+i)*20_000, Level: 20, Payload: binary.BigEndian.AppendUint32([]byte{0xf8}, uint32(i)),
 			}
 		}
 		sources = append(sources, sourceOf(1, 1, packets[lost[session]:]))
+	}
+	aligned := 0
+	if _, err := segment.Align(sources, func(segment.Placed) error { aligned++; return nil }); aligned != 400-lost[0]-lost[1] || err != nil {
+		t.Errorf("the track has %d packets (%v)", aligned, err)
 	}
 	played := 0
 	_, err := play(sources, opus.Codecs(), func(_ time.Time, f *rotunda.Frame) error {

@@ -13,11 +13,10 @@ import (
 )
 
 const (
-	frameMicros = int64(rotunda.FrameDuration / time.Microsecond)
-	// labelError is how far, in microseconds, a run's times may be from those of its frames.
-	labelError = int64(time.Second / time.Microsecond)
-	// reconnectMax is how soon, in microseconds, a speaker must return after a failure for the time in between to be a gap.
-	reconnectMax = int64(time.Minute / time.Microsecond)
+	frameMicros  = int64(rotunda.FrameDuration / time.Microsecond)
+	labelError   = int64(time.Second / time.Microsecond)     // how far a run's times may be from those of its frames
+	reconnectMax = int64(time.Minute / time.Microsecond)     // how soon a speaker must return for the time in between to be a gap
+	handoverMax  = int64(5 * time.Second / time.Microsecond) // how long a client sends the same audio to two sessions
 )
 
 // Gap is a period in which a speaker was live, but the recording lacks their audio.
@@ -32,7 +31,7 @@ type voice struct {
 	language string
 }
 
-// sessions holds the stored frames of one voice.
+// sessions holds the stored frames of one voice. If sessions have the same epoch, the frames' numbers tell them apart.
 type sessions map[rotunda.Epoch][]gaps.Span
 
 // countFrames changes the sources so that they note the frames that are read from them. The function that it returns reads the other sources,
@@ -72,54 +71,53 @@ func countFrames(sources []segment.Source, language string) func() map[voice]ses
 
 // missing returns the periods in which a run lacks frames, unless another session or an upload has the speaker's audio.
 func (s sessions) missing(r room.Run) (all []Period) {
-	stored := slices.DeleteFunc(slices.Clone(s[r.Epoch]), func(x gaps.Span) bool { // the two sides of a partition can assign the same epoch
-		return x.Until < r.From-labelError || r.Pending == 0 && x.From > r.Until+labelError
-	})
-	if r.Pending != 0 { // nothing is known, so any number may have been sent
-		r.End = math.MaxInt64
+	own, others := s.split(r.Epoch, r.First.Session())
+	if r.Pending != 0 { // nothing is known, so it has any number of frames, from its start on
+		own = slices.DeleteFunc(own, func(x gaps.Span) bool { return x.Until < r.From-labelError })
+		r.End, r.Broken = math.MaxInt64, true
 	}
-	for _, h := range gaps.Missing(r, stored) {
-		if h.End == math.MaxInt64 {
-			r.Until, r.Broken = max(h.Until, h.From+frameMicros), true
-		}
-		if h.First > 0 || h.End == math.MaxInt64 || h.Until-h.From > labelError {
+	for _, h := range gaps.Missing(r, own) {
+		if r.Pending == 0 || h.First > r.First || h.End == r.End || h.Until-h.From > labelError {
 			all = append(all, Period{h.From, max(h.Until, h.From+frameMicros)})
 		}
 	}
 	if r.Broken {
-		all = append(all, s.untilReturn(r.Until))
+		all = append(all, untilReturn(r, own, others))
 	}
-	return subtract(all, s.periods(r.Epoch))
+	return subtract(all, others)
 }
 
-// periods returns the times that have audio, apart from one session's.
-func (s sessions) periods(except rotunda.Epoch) (all []Period) {
-	for epoch, spans := range s {
+// split returns the frames of one session, and the times at which the others have audio.
+func (s sessions) split(epoch rotunda.Epoch, id rotunda.Session) (own []gaps.Span, others []Period) {
+	for e, spans := range s {
 		for _, x := range spans {
-			if pause := holeMin.Microseconds(); epoch == segment.Backfill { // an upload omits pauses
-				all = append(all, Period{x.From - pause, x.Until + pause})
-			} else if epoch != except {
-				all = append(all, Period{x.From, x.Until})
+			if pause := holeMin.Microseconds(); e == segment.Backfill { // an upload omits pauses
+				others = append(others, Period{x.From - pause, x.Until + pause})
+			} else if e == epoch && x.First.Session() == id {
+				own = append(own, x)
+			} else {
+				others = append(others, Period{x.From, x.Until})
 			}
 		}
 	}
-	return all
+	return own, others
 }
 
-// untilReturn returns the period from a failure to the speaker's next frame. It is empty if they do not return within reconnectMax.
-func (s sessions) untilReturn(failed int64) Period {
-	next := failed + reconnectMax
-	for _, spans := range s {
-		for _, x := range spans {
-			if x.Until > failed {
-				next = min(next, x.From)
-			}
+// untilReturn returns the period from the last frame of a broken run to the speaker's next one, unless that is a pause or they do not return.
+func untilReturn(r room.Run, own []gaps.Span, others []Period) Period {
+	last, next := r.From, int64(math.MaxInt64)
+	for _, x := range own {
+		last = max(last, x.Until)
+	}
+	for _, p := range others {
+		if p.Until > last {
+			next = min(next, p.From)
 		}
 	}
-	if next == failed+reconnectMax {
+	if next < last+holeMin.Microseconds() || next > max(last, r.Until)+reconnectMax {
 		return Period{}
 	}
-	return Period{failed, next}
+	return Period{last, next}
 }
 
 // overwritten returns the periods that two sessions occupy, because a node has started with a clock that was set back. A replay plays only one of them.
@@ -136,7 +134,7 @@ func (s sessions) overwritten(v voice, losses []loss) (all []Period) {
 		for _, x := range s[epoch] {
 			first, end = min(first, x.From), max(end, x.Until)
 		}
-		if epoch != segment.Backfill && first < before-gaps.OutageMin.Microseconds() {
+		if epoch != segment.Backfill && first < before-handoverMax {
 			all = append(all, Period{first - room.RecordAfter.Microseconds(), before})
 		}
 	}

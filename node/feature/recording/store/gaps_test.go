@@ -57,6 +57,9 @@ func TestGapsOfARun(t *testing.T) {
 	type sources = []segment.Source
 	broken := sent(0, 200)
 	broken.Broken = true
+	const earlier, later = 7 << 32, 9 << 32 // the bases of sessions
+	identified, unreported := sent(0, 500), pending(0, 400)
+	identified.First, identified.End, unreported.First = later+1, later+501, later
 	for name, c := range map[string]struct {
 		run    room.Run
 		stored sources
@@ -69,18 +72,24 @@ func TestGapsOfARun(t *testing.T) {
 		"the speaker has uploaded the rest": {sent(0, 500), sources{stored(0, 100), storedAs(segment.Backfill, 1e9, 102, 298), stored(300, 500)}, nil},
 		"the next session has the rest":     {sent(0, 500), sources{stored(0, 450), storedAs(2, 1, 440, 900)}, nil},
 		"a later session has the same epoch": {
-			sent(0, 500), sources{stored(0, 100), storedAs(1, 1, 700, 1500)}, []Period{frames(100, 500)},
+			identified, sources{storedAs(1, later+1, 0, 100), storedAs(1, earlier+1, 510, 1500)}, []Period{frames(100, 500)},
 		},
-		"a restart with an earlier time":      {sent(0, 1000), sources{stored(0, 1000), storedAs(2, 1, 400, 1200)}, []Period{frames(300, 1000)}},
-		"the speaker reconnects":              {broken, sources{stored(0, 200), storedAs(2, 1, 600, 700)}, []Period{frames(200, 600)}},
-		"the speaker returns much later":      {broken, sources{stored(0, 200), storedAs(2, 1, 6000, 7000)}, nil},
-		"the speaker hangs up, and returns":   {sent(0, 200), sources{stored(0, 200), storedAs(2, 1, 600, 700)}, nil},
-		"their node fails":                    {pending(0, 400), sources{stored(10, 200)}, []Period{frames(200, 400)}},
-		"it fails, and they return":           {pending(0, 400), sources{stored(0, 200), storedAs(2, 1, 600, 700)}, []Period{frames(200, 600)}},
-		"it fails, and they return at once":   {pending(0, 400), sources{stored(0, 200), storedAs(2, 1, 200, 700)}, nil},
-		"it fails after other losses":         {pending(0, 400), sources{stored(60, 90), stored(91, 399)}, []Period{frames(0, 60), frames(90, 91), frames(399, 400)}},
-		"it fails before anything is stored":  {pending(300, 310), sources{stored(0, 100)}, []Period{frames(300, 310)}},
-		"it fails after a clock was set back": {pending(0, -3000), sources{stored(0, 200)}, []Period{frames(200, 201)}},
+		"its node fails, and the next session has the same epoch": {
+			unreported, sources{storedAs(1, later+1, 0, 200), storedAs(1, earlier+1, 450, 1500)}, []Period{frames(200, 450)},
+		},
+		"a thawed node forwards what the next session has": {broken, sources{stored(0, 400), storedAs(2, 1, 210, 700)}, nil},
+		"it forwards only a part of what was missed":       {broken, sources{stored(0, 250), storedAs(2, 1, 300, 700)}, []Period{frames(250, 300)}},
+		"the speaker moves in a pause":                     {broken, sources{stored(0, 200), storedAs(2, 1, 220, 700)}, nil},
+		"a restart with an earlier time":                   {sent(0, 1000), sources{stored(0, 1000), storedAs(2, 1, 400, 1200)}, []Period{frames(300, 1000)}},
+		"the speaker reconnects":                           {broken, sources{stored(0, 200), storedAs(2, 1, 600, 700)}, []Period{frames(200, 600)}},
+		"the speaker returns much later":                   {broken, sources{stored(0, 200), storedAs(2, 1, 6000, 7000)}, nil},
+		"the speaker hangs up, and returns":                {sent(0, 200), sources{stored(0, 200), storedAs(2, 1, 600, 700)}, nil},
+		"their node fails":                                 {pending(0, 400), sources{stored(10, 200)}, []Period{frames(200, 400)}},
+		"it fails, and they return":                        {pending(0, 400), sources{stored(0, 200), storedAs(2, 1, 600, 700)}, []Period{frames(200, 600)}},
+		"it fails, and they return at once":                {pending(0, 400), sources{stored(0, 200), storedAs(2, 1, 200, 700)}, nil},
+		"it fails after other losses":                      {pending(0, 400), sources{stored(60, 90), stored(91, 399)}, []Period{frames(0, 60), frames(90, 91), frames(399, 400)}},
+		"it fails before anything is stored":               {pending(300, 310), sources{stored(0, 100)}, []Period{frames(300, 310)}},
+		"it fails after a clock was set back":              {pending(0, -3000), sources{stored(0, 200)}, []Period{frames(200, 201)}},
 	} {
 		if got := gapsIn(Room{Runs: []room.Run{c.run}}, nil, c.stored...); !slices.Equal(got, c.want) {
 			t.Errorf("%s: gaps %v, want %v", name, got, c.want)

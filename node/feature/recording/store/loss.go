@@ -36,7 +36,7 @@ func joinLosses(lists ...[]loss) []loss {
 
 // absent returns the periods without stored frames, apart from mutes and ordinary loss within a session.
 func (s sessions) absent() []Period {
-	present := s.periods(0)
+	_, present := s.split(0, 0)
 	for _, spans := range s {
 		var last gaps.Span
 		for _, x := range slices.SortedFunc(slices.Values(spans), func(a, b gaps.Span) int { return cmp.Compare(a.First, b.First) }) {
