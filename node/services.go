@@ -162,7 +162,7 @@ func (n *Node) openFeatures(s *services) error {
 	host := &feature.Host{
 		Config: n.cfg, Env: n.env, Node: n, Edge: n.isEdge, Log: s.log, Control: s.control, People: s.people, Audit: s.audit, Rooms: s.rooms,
 		Mesh: n.mesh, Members: n.members, Peers: n.peers, Drain: n.drain, Tasks: n.tasks, Jobs: n.jobs, Metrics: n.metrics, Logger: n.logger,
-		Dependencies: n.dependencies, RegionSecrets: n.regionKeys.secrets, Expiry: s.expiry, Avatars: s.avatars,
+		Dependencies: n.dependencies, Problems: &n.problems, RegionSecrets: n.regionKeys.secrets, Expiry: s.expiry, Avatars: s.avatars,
 	}
 	if err := host.Open(n.opts.Features); err != nil {
 		return err
@@ -205,7 +205,8 @@ func (n *Node) publish(s *services) error {
 		return err
 	}
 	holder, _ := feature.Find[drain.Holder](s.features)
-	n.drain.Attach(drain.Services{API: s.api, Rooms: s.rooms, Holder: holder})
+	segmenter, _ := feature.Find[drain.Segmenter](s.features)
+	n.drain.Attach(drain.Services{API: s.api, Rooms: s.rooms, Holder: holder, Segmenter: segmenter})
 	n.services.Store(s)
 
 	calls := s.features.Calls()

@@ -1,7 +1,8 @@
 // Package hlscrowd runs listeners who hear a room as HLS segments, as the web page does when the mesh is full.
 //
-// Each listener loads the page from a node, fetches the head and every segment from the CDN, and sends its share of the reports. It decodes
-// no audio. It keeps a playback clock instead, which shows when a browser's buffer would have run out. Run ends all goroutines before it returns.
+// Each listener loads the page from a node, fetches the head and every segment from the CDN, and sends its share of the reports. It keeps
+// a playback clock, which shows when a browser's buffer would have run out. The crowd decodes each segment once, to find missing audio.
+// Run ends all goroutines before it returns.
 package hlscrowd
 
 import (
@@ -34,6 +35,8 @@ const (
 	ListenersMax = 20_000
 	// These are the web client's.
 	requestTimeout, retryAfter = 8 * time.Second, 300 * time.Millisecond
+	// subscribeTime is how long the program of a room without listeners may take to reach a writer.
+	subscribeTime = time.Second
 	// responseMax limits the body of a response.
 	responseMax = 1 << 20
 	// namesMax is the number of segments' names that are remembered.
@@ -69,6 +72,9 @@ type Result struct {
 	Interrupted  int   `json:"interrupted"`    // listeners whose buffer ran out
 	SilenceMaxMs int64 `json:"silence_max_ms"` // the longest total of one listener
 
+	Missing      int   `json:"missing"`        // listeners whose segments had silence that the source did not have
+	MissingMaxMs int64 `json:"missing_max_ms"` // the longest total of one listener
+
 	Reports        int `json:"reports"`
 	ReportsRefused int `json:"reports_refused"`
 	ReportRate     int `json:"reports_per_second"` // in the second half of Config.Duration
@@ -85,6 +91,8 @@ type crowd struct {
 	result Result
 	seen   map[string]seen // by the path of a segment
 	newest int64
+
+	decoder Decoder
 }
 
 // seen is a segment that a listener has received. The others share its decoded state.
@@ -92,6 +100,7 @@ type seen struct {
 	number   int64
 	checksum uint32
 	state    *hlswire.State
+	missing  time.Duration
 }
 
 // Run lets the listeners arrive and listen. If ctx ends early, it returns the results so far.
@@ -178,6 +187,8 @@ type listener struct {
 	offset  time.Duration
 	playing bool // it has a whole segment. The rest of the first can be too short to begin with
 	silence time.Duration
+	arrival int64 // the last segment that may lack audio, because a room without listeners has none; 0 once its audio has begun
+	missing time.Duration
 
 	mu     sync.Mutex // guards what follows, which the reports read
 	weight int
@@ -220,6 +231,9 @@ func (c *crowd) listen(ctx context.Context) {
 		if silence.Milliseconds() > 0 {
 			r.Interrupted++
 		}
+		if l.missing > 0 {
+			r.Missing, r.MissingMaxMs = r.Missing+1, max(r.MissingMaxMs, l.missing.Milliseconds())
+		}
 	})
 }
 
@@ -241,6 +255,11 @@ func (l *listener) readHead(ctx context.Context) error {
 	}
 	start := time.Duration(head.Position)*time.Millisecond - hlswire.StartDelay
 	if number := int64(start / hlswire.Length); l.writer == "" || max(number-l.number, l.number-number) > 4 {
+		if l.writer == "" {
+			l.arrival = int64((start + hlswire.StartDelay + subscribeTime) / hlswire.Length)
+		} else {
+			l.missing += time.Duration(max(0, number-l.number)) * hlswire.Length
+		}
 		l.number, l.offset = number, start%hlswire.Length
 	}
 	l.mu.Lock()
@@ -254,11 +273,16 @@ func (l *listener) readSegment(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	state, err := l.note(at.Path, l.number, l.body.Bytes())
+	segment, err := l.note(at.Path, l.number, l.body.Bytes())
 	if err != nil {
 		return err
 	}
-	now := time.Now()
+	now, state := time.Now(), segment.state
+	if segment.missing == 0 {
+		l.arrival = 0
+	} else if l.number > l.arrival {
+		l.missing += segment.missing
+	}
 	if l.runsOut.IsZero() {
 		l.runsOut = now
 		l.count(func(r *Result) { r.Listeners++ })
@@ -281,8 +305,8 @@ func (l *listener) readSegment(ctx context.Context) error {
 	return nil
 }
 
-// note counts a segment, compares it with earlier ones of its name, and returns its state.
-func (c *crowd) note(name string, number int64, body []byte) (*hlswire.State, error) {
+// note counts a segment, compares it with earlier ones of its name, and decodes it if it is new.
+func (c *crowd) note(name string, number int64, body []byte) (seen, error) {
 	checksum := crc32.ChecksumIEEE(body)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -291,19 +315,23 @@ func (c *crowd) note(name string, number int64, body []byte) (*hlswire.State, er
 		if before.checksum != checksum {
 			c.result.Conflicts++
 		}
-		return before.state, nil
+		return before, nil
 	}
 	state, err := hlswire.StateOf(body)
 	if err != nil {
-		return nil, err
+		return seen{}, err
+	}
+	audio, err := c.decoder.Decode(body)
+	if err != nil {
+		return seen{}, fmt.Errorf("%s: %w", name, err)
 	}
 	if len(c.seen) >= namesMax {
 		maps.DeleteFunc(c.seen, func(_ string, s seen) bool { return max(s.number-number, number-s.number) > namesMax/8 })
 	}
-	if c.seen[name] = (seen{number, checksum, state}); state != nil && number >= c.newest {
+	if c.seen[name] = (seen{number, checksum, state, missingIn(audio, state)}); state != nil && number >= c.newest {
 		c.newest, c.result.Counted = number, state.Presence.HLS
 	}
-	return state, nil
+	return c.seen[name], nil
 }
 
 // report sends the listener's share of the reports until ctx ends. After a failure, it uses the next node.

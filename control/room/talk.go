@@ -124,3 +124,13 @@ func (s *State) forgetVoices() {
 		delete(s.voices, u)
 	}
 }
+
+// UserOf returns the user who has an SSRC, or "". They may have left the stage.
+func (s *State) UserOf(ssrc rotunda.SSRC) rotunda.UserID {
+	for u, v := range s.voices {
+		if v.ssrc == ssrc {
+			return u
+		}
+	}
+	return ""
+}

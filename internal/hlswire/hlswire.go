@@ -1,14 +1,16 @@
 // Package hlswire defines the objects that nodes serve below /cdn/rooms/ROOM/, for nodes and for Go clients.
 // client/web/src/client/core/segments.ts is the web client's counterpart.
 //
-//	live.m3u8     the media playlist, for other players
-//	live.json     a Head, from which our clients start
-//	init.mp4      the initialization segment
-//	N.mp4         a redirect to segment N of the current writer, so that a playlist does not depend on the writer
-//	WRITER/N.mp4  segment N: a box with a State, and then two seconds of Opus as an MP4 fragment
+//	live.m3u8          the media playlist, for other players
+//	live.json          a Head, from which our clients start
+//	init.mp4           the initialization segment
+//	N.mp4              a redirect to segment N of the current writer, so that a playlist does not depend on the writer
+//	WRITER/N.mp4       segment N: a box with a State, and then two seconds of Opus as an MP4 fragment
+//	WRITER.HOPS/N.mp4  the same, after that many redirects from other writers
 //
 // A writer is one run of one node. Writers number their segments by the room's age, so a client can change between them.
-// Invariant: a segment's name has at most one body. If that is not available, the name redirects to another.
+// Invariant: a segment's name has at most one body. If that is not available, the name redirects to another. Each such redirect
+// increases HOPS, so redirects end even if a cache combines the responses of origins that prefer different writers.
 package hlswire
 
 import (
@@ -74,6 +76,8 @@ type State struct {
 
 	// Speech has each speaker's peak level for each Step, in -dBov. 127 means that they are not in the mix.
 	Speech map[rotunda.SSRC][]int `json:"speech,omitempty"`
+	// Missing is how many milliseconds of the segment are filler, because the writer did not receive the program. Pauses in speech do not count.
+	Missing int `json:"missing,omitempty"`
 	// Withdrawn lists the speakers who were removed after earlier segments. Clients mute them in their buffers.
 	Withdrawn []rotunda.SSRC `json:"withdrawn,omitempty"`
 	// Weight makes each client report with the probability 1/Weight, once every Length.
@@ -126,18 +130,27 @@ func (s State) Box() ([]byte, error) {
 	return box.Bytes(), nil
 }
 
-// StateOf returns the State of a segment, or nil if it has none.
-func StateOf(segment []byte) (*State, error) {
+// Split returns a segment's compressed State, which is nil if it has none, and its MP4 fragment.
+func Split(segment []byte) (state, fragment []byte, err error) {
 	const header = 4 + len(boxType)
 	if len(segment) < header || string(segment[4:header]) != boxType {
-		return nil, nil
+		return nil, segment, nil
 	}
 	size := int64(binary.BigEndian.Uint32(segment))
 	if size < int64(header) || size > int64(len(segment)) {
-		return nil, errors.New("the state of an HLS segment has an invalid size")
+		return nil, nil, errors.New("the state of an HLS segment has an invalid size")
+	}
+	return segment[header:size], segment[size:], nil
+}
+
+// StateOf returns the State of a segment, or nil if it has none.
+func StateOf(segment []byte) (*State, error) {
+	compressed, _, err := Split(segment)
+	if compressed == nil {
+		return nil, err
 	}
 	s := new(State)
-	z, err := gzip.NewReader(bytes.NewReader(segment[header:size]))
+	z, err := gzip.NewReader(bytes.NewReader(compressed))
 	if err == nil {
 		err = json.NewDecoder(io.LimitReader(z, stateMax)).Decode(s)
 	}

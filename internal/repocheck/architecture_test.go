@@ -24,7 +24,7 @@ const root = "../.."
 // here and to that page's table, with the reason. Tests may import their package's libraries and testOnly.
 var homes = map[string][]string{
 	"filippo.io/age":                          {"node/ops/backup"},
-	"github.com/bluenviron/mediacommon/v2":    {"node/audio/mp4", "node/feature/hls/stream", "node/meshtest"}, // the last two read segments in tests
+	"github.com/bluenviron/mediacommon/v2":    {"node/audio/mp4", "node/feature/hls/stream"}, // the second reads segments in tests
 	"github.com/coder/websocket":              {"examples/bot", "client/captioner", "node/media/audiosocket", "node/meshtest", "node/recognize"},
 	"github.com/coreos/go-oidc/v3":            {"control/auth/oidc"},
 	"github.com/danielgtaylor/huma/v2":        {"control/api"},

@@ -132,6 +132,7 @@ type Host struct {
 	Tasks        *tasks.Tasks      // for work that outlives a request
 	Jobs         *jobstatus.Board  // receives the results of maintenance, for health checks
 	Dependencies *dependency.Board // receives the results of requests to outside services
+	Problems     *problem.List     // the node's health problems
 	Metrics      *metrics.Set
 	Logger       *slog.Logger
 

@@ -11,7 +11,7 @@ import (
 )
 
 // A feature offers these interfaces in Feature.Provides, and others look them up with Find. The provider may be absent from
-// a node, so every caller handles that case. The core looks up drain.Holder, webserver.Replays and webserver.Overflow in the same way.
+// a node, so every caller handles that case. The core looks up the interfaces of packages drain and webserver in the same way.
 
 // Recordings gives access to the recordings of ended rooms.
 type Recordings interface {

@@ -211,6 +211,9 @@ func (r *Room) SetHLSListeners(n int) { r.audience.SetHLSListeners(n) }
 // ReactAnonymously counts the same reaction of n listeners.
 func (r *Room) ReactAnonymously(emoji string, n int) { r.audience.AddReactions("", emoji, n) }
 
+// SetAnonymousReactors records that at least n distinct listeners have reacted anonymously at this node.
+func (r *Room) SetAnonymousReactors(n int) { r.audience.SetAnonymousReactors(n) }
+
 // Sessions implements audience.Server. It reads the players without r.mu, because there can be thousands.
 func (r *server) Sessions() (s audience.Sessions) {
 	players := *r.receivers.players.load()

@@ -4,9 +4,11 @@ import (
 	"context"
 	"time"
 
-	"rotunda"
 	"rotunda/control/access"
 	"rotunda/control/auth/token"
+	"rotunda/control/live"
+	"rotunda/control/room"
+	"rotunda/internal/instant"
 	"rotunda/node/media/egress"
 )
 
@@ -14,7 +16,15 @@ import (
 // the room's home. It ends when it is closed, when the room ends, or when the node is cut off from the room.
 type ProgramSink struct {
 	ending
-	receive func(now time.Time, p *egress.Packet)
+	receiver ProgramReceiver
+}
+
+// A ProgramReceiver gets a program's packets. Its methods run on the media path, so they must not block.
+type ProgramReceiver interface {
+	// Begin is called first, with the buffered packets that contain speech. The node has been receiving the program since the given time.
+	Begin(now, since time.Time, earlier []egress.Kept)
+	// Receive is called with each later packet. It must copy what it keeps.
+	Receive(now time.Time, p *egress.Packet)
 }
 
 // sinkOutput makes a ProgramSink the output of a player and of a delivery.
@@ -22,12 +32,12 @@ type sinkOutput struct{ *ProgramSink }
 
 func (sinkOutput) Tracks() int                               { return 1 }
 func (sinkOutput) Send(int, *egress.Packet)                  {}
-func (o sinkOutput) Program(now time.Time, p *egress.Packet) { o.receive(now, p) }
+func (o sinkOutput) Program(now time.Time, p *egress.Packet) { o.receiver.Receive(now, p) }
 
-// ReceiveProgram calls receive with each packet of the floor of a live room that is not locked. receive runs on the media path: it must
-// not block, and must copy what it keeps. ctx bounds only the call. The caller must close the sink.
-func (rs *Rooms) ReceiveProgram(ctx context.Context, id rotunda.RoomID, receive func(now time.Time, p *egress.Packet)) (*ProgramSink, error) {
-	r, sink := rs.hold(id), &ProgramSink{receive: receive}
+// ReceiveProgram passes the floor of a live room that is not locked to a receiver. It begins with as much of the last period as this node
+// has buffered and an anonymous listener may hear. ctx bounds only the call. The caller must close the sink.
+func (rs *Rooms) ReceiveProgram(ctx context.Context, s *room.State, last time.Duration, receiver ProgramReceiver) (*ProgramSink, error) {
+	r, sink := rs.hold(s.ID), &ProgramSink{receiver: receiver}
 	sink.begin()
 	p := newPlayer("", "", sinkOutput{sink}, r.receivers.floor)
 	p.silentJoin = true
@@ -40,11 +50,24 @@ func (rs *Rooms) ReceiveProgram(ctx context.Context, id rotunda.RoomID, receive 
 		rs.release(r)
 		return nil, err
 	}
-	p.delivery.addOutput(sinkOutput{sink})
+	p.delivery.addSink(sink, instant.Later(time.Now().Add(-last), r.audioHorizon(s, live.Reader{})))
 	sink.AfterDone(func() {
 		p.delivery.removeOutput(sinkOutput{sink})
 		r.leave(p)
 		rs.release(r)
 	})
 	return sink, nil
+}
+
+// addSink registers a sink, and passes it the packets since a time. The lock keeps a packet from being lost or repeated in between.
+func (d *delivery) addSink(sink *ProgramSink, since time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	now := time.Now()
+	if d.since.IsZero() || !d.rewind.keeps() {
+		since = now
+	}
+	since = instant.Earlier(now, instant.Later(since, d.since))
+	sink.receiver.Begin(now, since, d.rewind.replay(now, live.RewindQuery{Last: now.Sub(since)}))
+	d.outputs = append(d.outputs, sinkOutput{sink})
 }

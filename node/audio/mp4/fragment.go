@@ -1,6 +1,8 @@
 package mp4
 
 import (
+	"fmt"
+
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4/seekablebuffer"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
@@ -39,4 +41,20 @@ func Fragment(number uint32, start int64, samples []Sample) []byte {
 		panic(err) // a buffer accepts every write
 	}
 	return b.Bytes()
+}
+
+// Samples returns the packets of a fragment.
+func Samples(fragment []byte) (samples []Sample, err error) {
+	var parts fmp4.Parts
+	if err := parts.Unmarshal(fragment); err != nil {
+		return nil, fmt.Errorf("mp4: %w", err)
+	}
+	for _, part := range parts {
+		for _, track := range part.Tracks {
+			for _, s := range track.Samples {
+				samples = append(samples, Sample{Payload: s.Payload, Ticks: int(s.Duration)})
+			}
+		}
+	}
+	return samples, nil
 }

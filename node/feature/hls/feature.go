@@ -1,9 +1,10 @@
 // Package hls serves live rooms as HLS segments, which a CDN can cache for an audience that has no place in the mesh.
 // Package hlswire describes the objects.
 //
-// Every core node is an origin (origin.go). It fetches each segment once from a writer (writer.go), which is the core node with the highest
-// rendezvous weight for the room. The next one writes too, so that it can replace the first without a gap. Listeners are counted by
-// sampling (audience.go). None of this runs for a room until a client asks for it.
+// Every core node is an origin (origin.go). It fetches each segment once (mirror.go) from a writer (writer.go), which is the core node with the
+// highest rendezvous weight for the room. The next one writes too, so that it can replace the first without a gap. If a segment lacks audio,
+// the origin prefers another writer's (sources.go). Listeners are counted by sampling (audience.go). None of this runs for a room until a
+// client asks for it.
 //
 // Invariant: an origin checks every request against its current state of the room, so a cache holds nothing that was not public
 // a little over hlswire.SegmentLife ago.
@@ -11,7 +12,6 @@ package hls
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -26,6 +26,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/internal/hlswire"
 	"rotunda/internal/peercall"
+	"rotunda/internal/problem"
 	"rotunda/node/config"
 	"rotunda/node/feature"
 	"rotunda/node/rooms"
@@ -36,8 +37,6 @@ const (
 	originIdle, writerIdle = 20 * time.Second, 3 * failedFor
 	// endGrace is how long a room's last segments are served after its end.
 	endGrace = 10 * time.Second
-	// roomsMax limits the rooms that an origin serves, because each needs a call to its writer for every segment.
-	roomsMax = 64
 )
 
 var errNotPublic = fmt.Errorf("a private, locked or restricted room has no HLS stream: %w", room.ErrForbidden)
@@ -55,10 +54,12 @@ type service struct {
 	config   atomic.Pointer[config.Config]
 	segments *rate.Limiter // of segments that are sent
 	places   atomic.Pointer[places]
+	players  atomic.Int64 // of the playlists of all rooms
 
 	mu      sync.Mutex // guards what follows; taken after a room's lock, and before a writer's
 	writers map[rotunda.RoomID]*writer
 	origins map[rotunda.RoomID]*origin
+	limited time.Time // when a room last exceeded roomsMax
 }
 
 func open(h *feature.Host) (feature.Feature, error) {
@@ -67,8 +68,9 @@ func open(h *feature.Host) (feature.Feature, error) {
 	sv.life, stop = context.WithCancel(context.Background())
 	run := func(ctx context.Context) error { defer stop(); return sv.monitorCDN(ctx) }
 	h.Rooms.Observe(sv.observe)
+	h.Problems.RegisterOne(problem.Capacity, sv.limitProblem)
 	return feature.Feature{
-		API: api.Extension{Routes: sv.routes}, Calls: peercall.Table{peercall.HLSSegment: peercall.JSON(sv.answer)},
+		API: api.Extension{Routes: sv.routes}, Calls: peercall.Table{peercall.HLSSegment: peercall.JSON(sv.serveCall)},
 		Reload: sv.reload, Run: run, Provides: sv,
 	}, nil
 }
@@ -128,5 +130,3 @@ func (sv *service) withdrawn(s *room.State, v voice) bool {
 	removal, removed := s.Removed(v.User)
 	return removed && !removal.At.Equal(v.Removed) || sv.access.Banned(s, v.User)
 }
-
-var errNoWriter = errors.New("no node writes the room's HLS segments")

@@ -9,7 +9,6 @@ import (
 
 	"rotunda"
 	"rotunda/control/caption"
-	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/internal/hlswire"
 	"rotunda/node/feature"
@@ -27,6 +26,8 @@ type contents struct {
 	current  *room.State // may be newer
 	voices   map[rotunda.SSRC]voice
 	captions caption.History
+
+	reporters int // see call
 }
 
 // sealer decides what a segment reveals. It belongs to its writer's goroutine.
@@ -45,10 +46,12 @@ type sealer struct {
 func (z *sealer) seal(ctx context.Context, in contents) (*segment, error) {
 	host, s := z.service.host, in.current
 	sum := host.Rooms.Presence(s.ID)
-	z.weight = stream.NextWeight(z.weight, sum.HLS)
+	z.weight = stream.NextWeight(z.weight, max(sum.HLS, in.reporters))
 	out := &segment{Writer: z.writer, Number: in.audio.Number}
+	out.Missing, out.Early = in.audio.Missing()
 	state := hlswire.State{
 		Writer: z.writer, Number: out.Number, Time: z.room.Time(in.audio.Begins), Weight: z.weight, Questions: z.questions(ctx, s),
+		Missing:  int(out.Missing.Milliseconds()),
 		Presence: hlswire.Presence{Listeners: sum.Listeners, HLS: sum.HLS, Questions: sum.Questions, Reactions: sum.Reactions},
 	}
 	for _, ssrc := range slices.Sorted(maps.Keys(in.voices)) {
@@ -96,20 +99,4 @@ func (z *sealer) questions(ctx context.Context, s *room.State) json.RawMessage {
 	defer cancel()
 	list, _ := source.PublicQuestions(ctx, s) // clients keep the previous list
 	return list
-}
-
-// viewOf returns a room as an anonymous listener sees it, without the parts that name other listeners or that our page does not show.
-// It has every speaker's picture, so that a page needs no profiles.
-func (sv *service) viewOf(s *room.State) (hlswire.View, error) {
-	v := s.ViewAs(room.Reader{Brief: true})
-	v.Requests, v.Removed, v.Askers, v.History, v.Talk = nil, nil, nil, nil, nil
-	for u, p := range v.Participants {
-		if p.Avatar == nil {
-			profile, _ := sv.host.People.Profile(u)
-			p.Avatar = new(people.PicturePath(profile.Avatar))
-			v.Participants[u] = p
-		}
-	}
-	b, err := json.Marshal(v)
-	return hlswire.View{Room: b}, err
 }

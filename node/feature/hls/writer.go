@@ -25,7 +25,7 @@ const (
 	// viewStep is the resolution with which a segment times the changes to its room.
 	viewStep = 500 * time.Millisecond
 	// overdueMax is how late a segment may be before its writer stops, because its process was suspended.
-	overdueMax = 10 * time.Second
+	overdueMax = stream.Kept * hlswire.Length
 )
 
 // call asks a node for one of its segments. It starts that node's writer, or keeps it running.
@@ -33,11 +33,14 @@ type call struct {
 	peercall.Protocol
 	Room   rotunda.RoomID `json:"room"`
 	Number int64          `json:"number"`
+	// Reporters is the number of listeners who report to the caller, including those whom it does not count.
+	Reporters int `json:"reporters,omitempty"`
 }
 
 // reply describes a writer's segments.
 type reply struct {
 	First   int64         `json:"first"`
+	Begins  int64         `json:"begins"` // the first segment that has some of the program; it may not exist yet
 	Newest  int64         `json:"newest"`
 	Next    time.Duration `json:"next"`  // until the next segment is due
 	Final   bool          `json:"final"` // the room has ended, and Newest is its last segment
@@ -51,6 +54,9 @@ type segment struct {
 	Number int64   `json:"number"`
 	Body   []byte  `json:"body"`
 	Voices []voice `json:"voices"`
+
+	Missing time.Duration `json:"missing,omitempty"` // see stream.Audio.Missing
+	Early   bool          `json:"early,omitempty"`
 }
 
 // writer makes a room's segments at this node. Its name is never used again, so a segment's name has one body.
@@ -58,7 +64,7 @@ type writer struct {
 	*service
 	id    rotunda.RoomID
 	name  string
-	ready chan struct{} // closed when the first segment exists, or the writer has failed to start
+	ready chan struct{} // closed when the segments that are due exist, or the writer has failed to start
 	sealer
 
 	mu       sync.Mutex // guards what follows; taken for each packet
@@ -71,6 +77,9 @@ type writer struct {
 	due      time.Time // of the segment after status.Newest; cutter.Due is later while that one is being sealed
 	used     time.Time
 	stopped  bool
+
+	reporters   int // the most in a recent call
+	reportersAt time.Time
 }
 
 // change is the last state of a room in one viewStep.
@@ -85,7 +94,7 @@ func nodeOf(writer string) rotunda.NodeID {
 	return rotunda.NodeID(node)
 }
 
-func (sv *service) answer(ctx context.Context, c call) (reply, error) {
+func (sv *service) serveCall(ctx context.Context, c call) (reply, error) {
 	s, err := sv.stateOf(ctx, c.Room)
 	if err != nil {
 		return reply{}, err
@@ -104,6 +113,9 @@ func (sv *service) answer(ctx context.Context, c call) (reply, error) {
 	}
 	r := w.status
 	w.used, r.Next = time.Now(), time.Until(w.due)
+	if c.Reporters >= w.reporters || time.Since(w.reportersAt) > 2*failedFor {
+		w.reporters, w.reportersAt = c.Reporters, w.used
+	}
 	if r.First <= c.Number && c.Number <= r.Newest {
 		r.Segment = w.segments[c.Number-r.First]
 	}
@@ -118,7 +130,6 @@ func (sv *service) writerOf(s *room.State) *writer {
 	if starts {
 		name := string(sv.host.Config.ID) + "." + strings.ToLower(rand.Text()[:10])
 		w = &writer{service: sv, id: s.ID, name: name, ready: make(chan struct{}), voices: map[rotunda.SSRC]voice{}, used: time.Now()}
-		w.cutter = stream.NewCutter(w.used, sv.host.Mesh.Now().Sub(s.StartedAt))
 		sv.writers[s.ID] = w
 	}
 	sv.mu.Unlock()
@@ -143,7 +154,31 @@ func (w *writer) update(s *room.State) {
 	}
 }
 
-func (w *writer) push(now time.Time, p *egress.Packet) {
+// touch keeps the writer running, and returns its status.
+func (w *writer) touch() (_ reply, running bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.used = time.Now()
+	return w.status, !w.stopped
+}
+
+// Begin implements rooms.ProgramReceiver.
+func (w *writer) Begin(now, since time.Time, earlier []egress.Kept) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s := w.changes[0].state // from before earlier was read, so a removal in between withdraws the speaker
+	for _, k := range earlier {
+		for i := range k.Sources.Len() {
+			if _, known := w.voices[k.Sources.At(i)]; !known { // the speaker has left the stage
+				w.voices[k.Sources.At(i)] = voiceOf(s, s.UserOf(k.Sources.At(i)))
+			}
+		}
+	}
+	w.cutter = stream.NewCutter(now, w.host.Mesh.Now().Sub(s.StartedAt), since, earlier)
+}
+
+// Receive implements rooms.ProgramReceiver.
+func (w *writer) Receive(now time.Time, p *egress.Packet) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.cutter.Push(now, p)
@@ -155,12 +190,13 @@ func (w *writer) run(ctx context.Context) {
 	defer started()
 	defer w.remove()
 	var served *rooms.Room
-	release, err := w.host.Rooms.Hold(ctx, w.id, func(r *rooms.Room, s *room.State) { served = r; w.update(s) })
+	var state *room.State
+	release, err := w.host.Rooms.Hold(ctx, w.id, func(r *rooms.Room, s *room.State) { served, state = r, s; w.update(s) })
 	if err != nil {
 		return
 	}
 	defer release()
-	sink, err := w.host.Rooms.ReceiveProgram(ctx, w.id, w.push)
+	sink, err := w.host.Rooms.ReceiveProgram(ctx, state, stream.History, w)
 	if err != nil {
 		return
 	}
@@ -172,7 +208,10 @@ func (w *writer) run(ctx context.Context) {
 		if !ok {
 			return
 		}
-		if started(); !wait.Sleep(ctx, pause) {
+		if pause > 0 {
+			started()
+		}
+		if !wait.Sleep(ctx, pause) {
 			return
 		}
 	}
@@ -198,10 +237,8 @@ func (w *writer) step(ctx context.Context, disconnected <-chan struct{}) (pause 
 	w.mu.Unlock()
 
 	ended := in.current.Phase == room.Ended
-	if wait.Closed(disconnected) {
-		if !ended {
-			return 0, false
-		}
+	if wait.Closed(disconnected) && !ended {
+		return 0, false
 	}
 	sealed, err := w.seal(ctx, in)
 	if err != nil {
@@ -212,7 +249,7 @@ func (w *writer) step(ctx context.Context, disconnected <-chan struct{}) (pause 
 	defer w.mu.Unlock()
 	w.segments = append(w.segments[max(0, len(w.segments)+1-stream.Kept):], sealed)
 	final = in.changes[len(in.changes)-1].state.Phase == room.Ended
-	w.status = reply{First: w.segments[0].Number, Newest: sealed.Number, Final: final, Weight: w.weight, Segment: sealed}
+	w.status = reply{First: w.segments[0].Number, Begins: max(w.cutter.Begins, w.segments[0].Number), Newest: sealed.Number, Final: final, Weight: w.weight, Segment: sealed}
 	w.due = w.cutter.Due()
 	return time.Until(w.due), true
 }
@@ -222,11 +259,12 @@ func (w *writer) take(audio stream.Audio) contents {
 	end := audio.Begins.Add(hlswire.Length)
 	n := 1 + len(slices.DeleteFunc(slices.Clone(w.changes[1:]), func(c change) bool { return !c.at.Before(end) }))
 	in := contents{audio: audio, changes: slices.Clone(w.changes[:n]), current: w.changes[len(w.changes)-1].state, captions: w.captions}
-	w.changes = w.changes[n-1:]
+	w.changes, in.reporters = w.changes[n-1:], w.reporters
 	in.voices = make(map[rotunda.SSRC]voice, len(w.voices))
 	for ssrc, v := range w.voices {
 		in.voices[ssrc] = v
-		if !in.changes[0].state.Role(v.User).OnStage() && !in.current.Role(v.User).OnStage() && w.heard[ssrc] < audio.Number-stream.Kept {
+		onStage := in.changes[0].state.Role(v.User).OnStage() || in.current.Role(v.User).OnStage()
+		if !onStage && max(w.heard[ssrc], w.cutter.Begins) < audio.Number-stream.Kept {
 			delete(w.voices, ssrc)
 		}
 	}

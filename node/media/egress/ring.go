@@ -77,6 +77,8 @@ type Kept struct {
 	At        time.Time // when it came
 	Origin    int64     // Packet.Origin
 	Timestamp uint32
+	Level     uint8
+	Sources   rotunda.Sources
 	Payload   []byte
 }
 
@@ -183,7 +185,11 @@ func (r *Ring) Read(kept []Kept, n uint64, since time.Time) (_ []Kept, next uint
 		if e.length == 0 || at.Before(since) {
 			continue
 		}
-		kept = append(kept, Kept{At: at, Origin: e.origin, Timestamp: e.timestamp, Payload: e.payload(copied)})
+		k := Kept{At: at, Origin: e.origin, Timestamp: e.timestamp, Level: e.level, Payload: e.payload(copied)}
+		for i := range int(e.sources) {
+			k.Sources.Add(rotunda.SSRC(binary.BigEndian.Uint32(copied[int(e.start)+4*i:])))
+		}
+		kept = append(kept, k)
 	}
 	return kept, n + 1, true
 }

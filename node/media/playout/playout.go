@@ -80,6 +80,11 @@ func (t *Timeline) Push(now time.Time, p *egress.Packet) {
 	t.order.Push(now, *p, t.play)
 }
 
+// Replay adds a packet from a rewind buffer. Call it in the order of the timestamps, and before the first Push.
+func (t *Timeline) Replay(k egress.Kept) {
+	t.add(k.At, egress.Packet{Timestamp: k.Timestamp, Level: k.Level, Sources: k.Sources, Origin: k.Origin, Payload: k.Payload})
+}
+
 func (t *Timeline) play(now time.Time, p egress.Packet, _ int) { t.add(now, p) }
 
 // add appends the program's next packet and reports whether it was written. It drops a packet that is invalid or

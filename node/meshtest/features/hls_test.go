@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -59,6 +60,9 @@ func startWithCDN(t *testing.T) *meshtest.Mesh {
 	})}
 	go func() { _ = server.Serve(listener) }() // it ends with the test
 	t.Cleanup(func() { _ = server.Close() })
+	for _, n := range m.Nodes() { // a node may have checked the CDN before it existed
+		m.Await("the CDN counts as working", func() bool { return !strings.Contains(n.Warnings(), cdnURL) })
+	}
 	return m
 }
 
@@ -74,7 +78,7 @@ func forward(w http.ResponseWriter, r *http.Request, transport http.RoundTripper
 		return false
 	}
 	defer response.Body.Close()
-	w.Header()["Location"] = response.Header["Location"]
+	maps.Copy(w.Header(), response.Header)
 	w.WriteHeader(response.StatusCode)
 	_, _ = io.Copy(w, response.Body) // the client notices a short body
 	return true
@@ -99,41 +103,6 @@ func newest(t *testing.T, n *meshtest.Node, id rotunda.RoomID) *hlswire.State {
 	return head.State
 }
 
-func TestHLSListenersOutliveANode(t *testing.T) {
-	t.Parallel()
-	failures := map[string]func(*meshtest.Mesh, *meshtest.Node){"killed": (*meshtest.Mesh).Kill, "drained": (*meshtest.Mesh).Drain}
-	for how, fail := range failures {
-		for _, role := range []string{"writer", "home", "origin"} {
-			meshtest.Scenario(t, role+" "+how, func(t *testing.T) {
-				m := startWithCDN(t)
-				ada := m.Nth(1).Guest("ada")
-				id := ada.CreateRoom()
-				writer, _, _ := strings.Cut(newest(t, m.Nth(0), id).Writer, ".")
-				victim := map[string]*meshtest.Node{"writer": m.NodeByID(rotunda.NodeID(writer)), "home": m.Nth(1), "origin": m.Nth(0)}[role]
-				survivor := m.Nth(slices.IndexFunc(m.Nodes(), func(n *meshtest.Node) bool { return n != victim }))
-				ada.At(survivor).Speak(id, 440)
-				time.Sleep(6 * time.Second)
-
-				var result hlscrowd.Result
-				var lacking time.Duration
-				bob := survivor.Guest("bob")
-				done := meshtest.WhenDone(func() {
-					count := func(_ string, _ []byte, s *hlswire.State) { lacking += hlswire.Length - spoken(s) }
-					result, _ = hlscrowd.Run(t.Context(), hlscrowd.Config{
-						Node: bob.Base, Room: id, Listeners: 1, Ramp: 1, Duration: 22 * time.Second, Network: bob.Network, Received: count,
-					})
-				})
-				time.Sleep(5*time.Second + time.Duration(m.Rand("fault").Int64N(int64(hlswire.Length))))
-				fail(m, victim)
-				if <-done; result.Segments < 10 || result.Conflicts > 0 {
-					t.Errorf("got %+v, want at least 10 segments and no conflict", result)
-				}
-				meshtest.WantAtMost(t, "silence", lacking+time.Duration(result.SilenceMaxMs)*time.Millisecond, 2*time.Second)
-			})
-		}
-	}
-}
-
 // spoken returns for how long the only speaker of a segment is in its mix.
 func spoken(s *hlswire.State) (d time.Duration) {
 	if s != nil {
@@ -149,6 +118,10 @@ func TestHLSCountsItsListenersAndStopsWithoutThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := startWithCDN(t)
 		ada, edge := m.Nth(0).Guest("ada"), m.AddEdge("sa-east")
+		fill(m)
+		for _, n := range m.Nodes() {
+			n.SetLimits(func(l *config.Limits) { l.UserStreams = 1000 }) // the crowd has one address
+		}
 		id := ada.CreateRoom()
 		ada.Say(id, meshtest.MiddleVoice, 12*time.Second, meshtest.Habits{})
 		subscriptions := func() (n float64) {

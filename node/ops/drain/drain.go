@@ -57,6 +57,12 @@ type Holder interface {
 // other node can take the stuck ones.
 type Step func(ctx context.Context, now time.Time) (pending, stuck int)
 
+// A Segmenter writes HLS segments. Players are several segments behind, so a drain waits until another node has those too.
+type Segmenter interface {
+	// HandOverSegments starts other writers. Each call of the result counts the rooms whose segments they still lack.
+	HandOverSegments() func(context.Context) int
+}
+
 // Config configures a Drainer. Every field is required.
 type Config struct {
 	Node    rotunda.NodeID
@@ -74,6 +80,8 @@ type Services struct {
 	API    *api.API
 	Rooms  *rooms.Rooms
 	Holder Holder // nil if the node stores no recordings
+
+	Segmenter Segmenter // nil if the node writes no HLS segments
 }
 
 // Drainer drains a node on an operator's order. Its methods may be called concurrently.
@@ -83,6 +91,7 @@ type Drainer struct {
 	orders   chan Order               // capacity 1; holds the newest order. Never closed
 	services atomic.Pointer[Services] // nil until Attach is called
 	audible  atomic.Bool
+	hlsRooms atomic.Int32 // see Segmenter
 
 	mu             sync.Mutex // guards what follows
 	current        Order      // zero unless the node is draining
@@ -151,7 +160,8 @@ type Remaining struct {
 	Homes     int `json:"homes"`     // rooms that are mixed here
 	Streams   int `json:"streams"`   // streams that other nodes receive from here
 
-	Recordings int `json:"recordings"` // recordings that are not handed over yet
+	Recordings int `json:"recordings"`         // recordings that are not handed over yet
+	HLSRooms   int `json:"hlsRooms,omitempty"` // rooms whose recent HLS segments no other node has
 }
 
 func (r Remaining) sessions() int { return r.Listeners + r.Speakers + r.Players + r.Sockets }
@@ -163,7 +173,7 @@ func (d *Drainer) Remaining() Remaining {
 	_, awaited, _ := d.recordings()
 	return Remaining{
 		Listeners: open.Listeners, Speakers: open.Speakers, Players: open.Players, Sockets: open.Sockets,
-		Homes: served.Homes(), Streams: d.cfg.Mesh.Serving(), Recordings: awaited,
+		Homes: served.Homes(), Streams: d.cfg.Mesh.Serving(), Recordings: awaited, HLSRooms: int(d.hlsRooms.Load()),
 	}
 }
 
@@ -190,6 +200,7 @@ func (d *Drainer) Run(ctx context.Context) error {
 		}
 		d.set(Order{})
 		d.setRecordings(0, 0)
+		d.hlsRooms.Store(0)
 		d.cfg.Mesh.SetDraining(false)
 		s.API.Feeds().Stay()
 		d.cfg.Metrics.DrainRemaining.Set(0)
@@ -207,6 +218,15 @@ func (d *Drainer) drain(ctx context.Context, s *Services) bool {
 	defer stop()
 	moving.Go(func() { d.moveClients(moveCtx, s) })
 	moving.Go(func() { s.Rooms.HandOver(moveCtx) })
+	if s.Segmenter != nil {
+		pending := s.Segmenter.HandOverSegments()
+		d.hlsRooms.Store(int32(pending(ctx))) // before the node can count as empty
+		moving.Go(func() {
+			for wait.Sleep(moveCtx, handOverEvery) {
+				d.hlsRooms.Store(int32(pending(moveCtx)))
+			}
+		})
+	}
 	if s.Holder != nil && !d.active().keepDisk {
 		step := s.Holder.HandOver(time.Now())
 		first, cancel := context.WithTimeout(ctx, firstHandOverTimeout)

@@ -3,6 +3,7 @@ package audience
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,8 +28,9 @@ const (
 
 // tally is this node's copy of a room's presence.Tally. The zero value is empty.
 type tally struct {
-	mu  sync.Mutex // guards all; no other lock is taken while it is held
-	all presence.Tally
+	mu        sync.Mutex // guards the next two fields; no other lock is taken while it is held
+	all       presence.Tally
+	anonymous int // see SetAnonymousReactors
 
 	exchanging atomic.Bool
 
@@ -50,6 +52,17 @@ func (t *tally) react(u rotunda.UserID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.all.Attended, t.all.Reacted = t.all.Attended.With(u), t.all.Reacted.With(u)
+}
+
+// SetAnonymousReactors records that at least n distinct listeners have reacted anonymously at this node. They enter the tally under
+// numbered IDs, so a node that counts them again adds nothing.
+func (a *Room) SetAnonymousReactors(n int) {
+	t := &a.tally
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for ; t.anonymous < n; t.anonymous++ {
+		t.all.Reacted = t.all.Reacted.With(rotunda.UserID(fmt.Sprint("anonymous ", t.anonymous, " at ", a.cfg.Node)))
+	}
 }
 
 func (t *tally) current() presence.Tally {

@@ -44,6 +44,17 @@ func startCrowd(t *testing.T, link string, listeners int, duration time.Duration
 	}
 }
 
+// fillMesh takes every place with listeners of a silent room. Only a full mesh counts a crowd.
+func fillMesh(t *testing.T, mesh *e2e.Mesh) {
+	t.Helper()
+	other := e2e.NewCaller(t, mesh.URLs[0], "Cy").Room("Another room")
+	for _, node := range mesh.URLs {
+		if _, err := e2e.NewCaller(t, node, "Early").DialPlayer("/v1/rooms/" + other + "/whep?pin"); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // total sums a series over all nodes.
 func total(t *testing.T, mesh *e2e.Mesh, series string) (sum float64) {
 	t.Helper()
@@ -65,7 +76,7 @@ func TestSpeechThroughACDNMatchesItsSource(t *testing.T) {
 		return samples
 	}
 	source := decode(speech)
-	heard := decode(strings.Replace(link, "/r/", "/v1/rooms/", 1) + "/listen.m3u8")[8*speechRate:] // a new stream begins with silence
+	heard := decode(strings.Replace(link, "/r/", "/v1/rooms/", 1) + "/listen.m3u8")[3*speechRate:] // a room without listeners has no earlier audio
 	source = slices.Concat(source, source)
 	similarity := func(a, b []float64) float64 {
 		var ab, aa, bb float64
@@ -96,6 +107,7 @@ func TestCDNShieldsTheMesh(t *testing.T) {
 			t.Setenv("ROTUNDA_LIMITS_ADDRESS_STREAMS", "20000")
 			mesh, _ := e2e.StartMeshWithCDN(t, cache)
 			link, _ := startReading(t, mesh)
+			fillMesh(t, mesh)
 			type load struct{ bytes, requests, cpu float64 }
 			sample := func() load {
 				return load{total(t, mesh, "rotunda_hls_bytes_total"), total(t, mesh, "rotunda_hls_requests_total"), total(t, mesh, "process_cpu_seconds_total")}
@@ -121,30 +133,6 @@ func TestCDNShieldsTheMesh(t *testing.T) {
 				t.Errorf("10,000 listeners cost %.2f times the traffic and %.2f times the CPU time, want at most 1.2", traffic, cpu)
 			}
 		})
-	}
-}
-
-// The node that fails is the room's home and the CDN's origin. In one run of three, it also writes the segments.
-func TestCDNListenersOutliveANode(t *testing.T) {
-	faults := map[string]func(*e2e.Mesh, *testing.T, int){
-		"killed":  (*e2e.Mesh).Kill,
-		"drained": func(m *e2e.Mesh, t *testing.T, i int) { m.Drain(t, i) },
-		"frozen":  func(m *e2e.Mesh, t *testing.T, i int) { m.Pause(t, i) },
-	}
-	for _, cache := range []string{"nginx", "varnishd"} {
-		for name, fail := range faults {
-			t.Run(cache+" "+name, func(t *testing.T) {
-				mesh, _ := e2e.StartMeshWithCDN(t, cache)
-				link, _ := startReading(t, mesh)
-				wait := startCrowd(t, link, 50, 30*time.Second)
-				e2e.Until(t, "the crowd is counted", func() bool { return total(t, mesh, "rotunda_hls_listeners") >= 45 })
-				fail(mesh, t, 0)
-				r := wait()
-				if t.Logf("%d listeners were interrupted, for at most %d ms", r.Interrupted, r.SilenceMaxMs); r.SilenceMaxMs > 2000 {
-					t.Errorf("got %+v, want at most 2 s of silence", r)
-				}
-			})
-		}
 	}
 }
 

@@ -58,7 +58,8 @@ With --hls, each listener loads the page, and then fetches HLS segments from the
 the node if there is none. They send their share of the sampled reports, and do not move to WebRTC. Only
 --listeners, --ramp (500 by default), --duration and --json apply. The result has:
   interrupted   listeners whose buffer ran out; silence_max_ms is the longest total of one of them
-  counted       the mesh's estimate of all HLS listeners of the room
+  missing       listeners who got silence that the source did not have; missing_max_ms is the longest total
+  counted       the mesh's estimate of all HLS listeners of the room; it counts these only while it is full
   conflicts     segments whose name had another body before
 
 With --rooms, bench creates that many rooms on a node, each with --speakers speakers and --listeners

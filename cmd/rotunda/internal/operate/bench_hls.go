@@ -28,7 +28,8 @@ func runHLSBench(ctx context.Context, t *cli.Terminal, link string, o benchOptio
 	}
 	fmt.Fprintf(t.Out, "%d of %d listeners received %d segments (%.1f MB) from %s.\n", r.Listeners, r.Wanted, r.Segments, float64(r.Bytes)/1e6, r.CDN)
 	fmt.Fprintf(t.Out, "Interrupted: %d listeners, for at most %d ms each.\n", r.Interrupted, r.SilenceMaxMs)
-	fmt.Fprintf(t.Out, "Counted by the mesh: %d listeners, from %d reports; %d reports failed.\n", r.Counted, r.Reports, r.ReportsRefused)
+	fmt.Fprintf(t.Out, "Silence that the source did not have: %d listeners, for at most %d ms each.\n", r.Missing, r.MissingMaxMs)
+	fmt.Fprintf(t.Out, "Counted by the mesh, if it is full: %d listeners, from %d reports; %d reports failed.\n", r.Counted, r.Reports, r.ReportsRefused)
 	fmt.Fprintf(t.Out, "Segments whose name had another body before: %d.\n", r.Conflicts)
 	if r.Retries > 0 {
 		fmt.Fprintf(t.Out, "Requests that were repeated: %d, for example after %q.\n", r.Retries, r.Error)

@@ -11,20 +11,26 @@ import (
 	"rotunda"
 	"rotunda/internal/hlswire"
 	"rotunda/node/audio/mp4"
+	"rotunda/node/audio/opus/packet"
 	"rotunda/node/media/egress"
 	"rotunda/node/media/playout"
 )
 
 const (
-	// listed is the number of segments in a playlist. VLC stutters with fewer. A room's first segment has this number, so that a playlist
-	// is always full.
-	listed = 6
+	// Listed is the number of segments in a full playlist. VLC stutters with fewer. A room's first segment has this number.
+	Listed = 6
+	// History is how much earlier audio a Cutter needs to fill a playlist at once.
+	History = (Listed+1)*hlswire.Length + time.Second
 	// Kept is the number of segments that stay available. A segment must outlast its playlists by their length (RFC 8216 §6.2.2).
-	Kept = 2*listed + 2
+	Kept = 2*Listed + 2
 
 	segmentTicks = int64(hlswire.Length / rotunda.FrameDuration * rotunda.FrameTicks)
 	stepTicks    = int64(hlswire.Step / rotunda.FrameDuration * rotunda.FrameTicks)
 	silentLevel  = 127
+	// speechLevel is the level, in -dBov, above which a program does not stop unless packets are lost.
+	speechLevel = 50
+	// arrivalTime is how long a program takes to arrive after a node has subscribed.
+	arrivalTime = 300 * time.Millisecond
 )
 
 // frame is one packet of the stream.
@@ -32,24 +38,47 @@ type frame struct {
 	mp4.Sample
 	level   uint8
 	sources rotunda.Sources
+	missing bool // it replaces a packet that did not arrive
+	early   bool // it precedes the first packet
 }
 
 // A Cutter divides a program into segments of equal length. Create it with NewCutter.
 type Cutter struct {
+	// Begins is the number of the first segment that is expected to have some of the program.
+	Begins int64
+
 	timeline *playout.Timeline
 	number   int64     // of the next segment
 	begins   time.Time // when the next segment's audio begins
 	start    int64     // of frames, in ticks from the start of segment 0
 	frames   []frame
 	ticks    int64 // the duration of frames
+
+	replays bool          // the earlier packets are being written
+	started bool          // the program has arrived
+	lost    bool          // the newest packet was speech, so filler after it is a loss
+	quiet   time.Duration // the filler since the newest packet
 }
 
-// NewCutter returns a Cutter for a room of the given age. Its first segment is silent and is due at once.
-func NewCutter(now time.Time, age time.Duration) *Cutter {
-	position := max(age, 0) + listed*hlswire.Length
-	number := int64((position-playout.Lag)/hlswire.Length) - 1
+// NewCutter returns a Cutter for a room of the given age. earlier has the program's speech since a time, which may be now.
+// The first segment is due at once. It begins before that time, so it has filler.
+func NewCutter(now time.Time, age time.Duration, since time.Time, earlier []egress.Kept) *Cutter {
+	position := max(age, 0) + Listed*hlswire.Length
+	from := position - min(now.Sub(since), max(age, 0))
+	number := min(int64((position-playout.Lag)/hlswire.Length)-1, int64(from/hlswire.Length))
 	c := &Cutter{number: number, begins: now.Add(time.Duration(number)*hlswire.Length - position), start: number * segmentTicks}
+	c.Begins, c.lost = int64((from+arrivalTime)/hlswire.Length), true
 	c.timeline = playout.New(c.begins, c.write)
+	if since.Before(now) {
+		c.timeline.Fill(since)
+		c.replays, c.lost, c.started = true, false, true
+		slices.SortStableFunc(earlier, func(a, b egress.Kept) int { return int(int32(a.Timestamp - b.Timestamp)) })
+		for _, k := range earlier {
+			c.timeline.Replay(k)
+		}
+		c.timeline.Fill(now)
+		c.replays = false
+	}
 	return c
 }
 
@@ -58,8 +87,13 @@ func (c *Cutter) Push(now time.Time, p *egress.Packet) { c.timeline.Push(now, p)
 
 func (c *Cutter) write(payload []byte, ticks int, from *egress.Packet) {
 	f := frame{Sample: mp4.Sample{Payload: bytes.Clone(payload), Ticks: ticks}}
-	if from != nil {
+	switch {
+	case from != nil:
 		f.level, f.sources = from.Level, from.Sources
+		c.started, c.quiet, c.lost = true, 0, !c.replays && from.Level < speechLevel && !packet.IsDTX(payload)
+	case !c.replays: // a rewind buffer has no packets of silence
+		c.quiet += rotunda.DurationOf(int64(ticks))
+		f.missing, f.early = c.lost || c.quiet > egress.QuietMax, !c.started
 	}
 	c.frames, c.ticks = append(c.frames, f), c.ticks+int64(ticks)
 }
@@ -112,6 +146,16 @@ func (a Audio) Withdraw(speaker rotunda.SSRC) {
 	}
 }
 
+// Missing returns the duration of the filler that replaces the program. early reports whether some of it precedes the program's arrival.
+func (a Audio) Missing() (d time.Duration, early bool) {
+	for _, f := range a.frames {
+		if f.missing {
+			d, early = d+rotunda.DurationOf(int64(f.Ticks)), early || f.early
+		}
+	}
+	return d, early
+}
+
 // Speech returns the value of hlswire.State.Speech.
 func (a Audio) Speech() map[rotunda.SSRC][]int {
 	const steps = int(segmentTicks / stepTicks)
@@ -138,9 +182,9 @@ func (a Audio) Fragment() []byte {
 	return mp4.Fragment(uint32(a.Number+1), a.start, samples)
 }
 
-// Playlist returns the media playlist that ends with a segment. It names no writer, so every node returns the same.
-func Playlist(newest int64, final bool) []byte {
-	first, seconds := max(newest-listed+1, 0), int(hlswire.Length.Seconds())
+// Playlist returns the media playlist that ends with the segment newest, and has none before begins. It names no writer.
+func Playlist(begins, newest int64, final bool) []byte {
+	first, seconds := max(newest-Listed+1, min(begins, newest), 0), int(hlswire.Length.Seconds())
 	b := fmt.Appendf(nil, "#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-TARGETDURATION:%d\n#EXT-X-MEDIA-SEQUENCE:%d\n#EXT-X-MAP:URI=\"init.mp4\"\n", seconds, first)
 	for n := first; n <= newest; n++ {
 		b = fmt.Appendf(b, "#EXTINF:%d.000,\n%d.mp4\n", seconds, n)

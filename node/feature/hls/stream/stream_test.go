@@ -30,7 +30,7 @@ func speech(n int, speaker rotunda.SSRC) *egress.Packet {
 func TestSegmentsAreContiguous(t *testing.T) {
 	seed.Each(t, 20, 500, func(t *testing.T, seed uint64) {
 		r, now := rand.New(rand.NewPCG(seed, 0)), time.Unix(1000, 0)
-		c, loss := NewCutter(now, time.Duration(r.Int64N(int64(24*time.Hour)))), r.Float64()/4
+		c, loss := NewCutter(now, time.Duration(r.Int64N(int64(24*time.Hour))), now, nil), r.Float64()/4
 		var sent, stored [][]byte
 		next := int64(-1)
 		for n := range 1500 {
@@ -66,15 +66,74 @@ func TestSegmentsAreContiguous(t *testing.T) {
 // A client can change between writers only if they give the same time the same number.
 func TestWritersAgreeOnNumbers(t *testing.T) {
 	began := time.Unix(1000, 0)
-	first := NewCutter(began, 0)
+	first := NewCutter(began, 0, began, nil)
 	for age := time.Duration(0); age < time.Minute; age += 70 * time.Millisecond {
-		c := NewCutter(began.Add(age), age)
+		c := NewCutter(began.Add(age), age, began.Add(age), nil)
 		if want := first.Due().Add(time.Duration(c.number-first.number) * hlswire.Length); !c.Due().Equal(want) || c.Due().After(began.Add(age)) {
 			t.Fatalf("at the age of %v, segment %d is due at %v, want %v and not in the future", age, c.number, c.Due(), want)
 		}
-		if got := Position(c.number-1, c.Due().Sub(began.Add(age))); got != age+listed*hlswire.Length {
+		if got := Position(c.number-1, c.Due().Sub(began.Add(age))); got != age+Listed*hlswire.Length {
 			t.Fatalf("at the age of %v, the position is %v", age, got)
 		}
+	}
+}
+
+// A Cutter begins with buffered speech. Filler counts as missing before that, and where speech is cut off, but not in a pause.
+func TestCutterTellsAnOutageFromAPause(t *testing.T) {
+	began := time.Unix(1000, 0)
+	at := func(n int) time.Time { return began.Add(time.Duration(n) * rotunda.FrameDuration) }
+	var earlier []egress.Kept
+	for n := 50; n < 400; n++ {
+		if p := speech(n, 7); n < 100 || n >= 300 { // a rewind buffer has no packets of a pause
+			earlier = append(earlier, egress.Kept{At: at(n), Timestamp: p.Timestamp, Level: p.Level, Sources: p.Sources, Payload: p.Payload})
+		}
+	}
+	c := NewCutter(at(400), at(400).Sub(began), at(50), earlier)
+	var got []string
+	for n := 400; n < 820; n++ {
+		switch p := speech(n, 7); {
+		case n >= 500 && n < 600 && n%20 == 0: // DTX
+			p.Level, p.Sources, p.Payload = silentLevel, rotunda.Sources{}, p.Payload[:1]
+			c.Push(at(n), p)
+		case n < 500 || n >= 600 && n < 630 || n >= 660:
+			c.Push(at(n), p)
+		}
+		for a, ok := c.Cut(at(n)); ok; a, ok = c.Cut(at(n)) {
+			missing, early := a.Missing()
+			got = append(got, fmt.Sprint(missing.Round(200*time.Millisecond), " ", early, " ", len(a.Speech())))
+		}
+	}
+	want := []string{"800ms true 1", "0s false 0", "0s false 0", "0s false 1", "0s false 1", "0s false 0", "600ms false 1", "0s false 1"}
+	if !slices.Equal(got, want) || c.Begins != Listed {
+		t.Errorf("the segments from %d have %q, want %q", c.Begins, got, want)
+	}
+}
+
+func TestPlayersCountHoweverFarBehind(t *testing.T) {
+	var players Players
+	got := 0
+	for n := range int64(20) {
+		for _, behind := range []int64{0, 2, 5} {
+			players.Add("192.0.2.1", n-behind)
+		}
+		if n%3 == 0 { // in bursts, with a retry
+			for _, number := range []int64{n - 2, n - 1, n} {
+				players.Add("192.0.2.2", number)
+			}
+		}
+		if n == 18 {
+			players.Add("192.0.2.2", n)
+		}
+		got = players.Close(256)
+	}
+	if got != 4 {
+		t.Errorf("got %d players, want 4", got)
+	}
+	for range idlePeriods {
+		got = players.Close(256)
+	}
+	if got != 0 {
+		t.Errorf("got %d players after all have left", got)
 	}
 }
 
@@ -93,11 +152,14 @@ func TestWithdrawalSilencesOnlyThatSpeaker(t *testing.T) {
 }
 
 func TestOnlyTheLastPlaylistEnds(t *testing.T) {
-	live := Playlist(20, false)
+	live := Playlist(6, 20, false)
 	if !bytes.Contains(live, []byte("#EXT-X-MEDIA-SEQUENCE:15\n")) || !bytes.HasSuffix(live, []byte("\n20.mp4\n")) {
 		t.Errorf("got:\n%s", live)
 	}
-	if last := Playlist(20, true); string(last) != string(live)+"#EXT-X-ENDLIST\n" {
+	if young := Playlist(19, 20, false); !bytes.Contains(young, []byte("#EXT-X-MEDIA-SEQUENCE:19\n")) {
+		t.Errorf("got:\n%s", young)
+	}
+	if last := Playlist(6, 20, true); string(last) != string(live)+"#EXT-X-ENDLIST\n" {
 		t.Errorf("got:\n%s", last)
 	}
 }
