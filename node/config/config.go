@@ -253,7 +253,8 @@ type Limits struct {
 	// AddressStreams (limits.address_streams) is the maximum number of open event feeds per address. Default: 8192.
 	AddressStreams int `yaml:"address_streams" help:"maximum open event feeds per address" example:"2000" reload:"true"`
 	// UserStreams (limits.user_streams) is the maximum number of open event feeds per user. Raise it for programs that
-	// follow many rooms. If it is unset and limits.address_streams is set above 256, that value applies. Default: 256.
+	// follow many rooms. It also limits how many HLS listeners of a room are counted at one address.
+	// If it is unset and limits.address_streams is set above 256, that value applies. Default: 256.
 	UserStreams int `yaml:"user_streams" help:"maximum open event feeds per user" example:"1000" reload:"true"`
 	// Sessions (limits.sessions) is the rate limit per address for opening, changing and ending media sessions. Default:
 	// 500/s burst 5000.
