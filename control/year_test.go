@@ -120,7 +120,11 @@ func fillYear(t *testing.T, log *etcd.Log) {
 		t.Fatal(err)
 	}
 	// Restore verifies the streams after writing them. ErrBroken is expected, because the copied hashes belong to other room IDs.
-	if _, err := log.Restore(t.Context(), file); err != nil && !errors.Is(err, eventlog.ErrBroken) {
+	image, err := etcd.ReadImage(file, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := log.Restore(t.Context(), image); err != nil && !errors.Is(err, eventlog.ErrBroken) {
 		t.Fatal(err)
 	}
 }

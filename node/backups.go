@@ -68,17 +68,25 @@ func (n adminNode) BackUp(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// localBackups returns the writer of this node's local backups, or nil if the node keeps none. The disk of an autoscaled node does not last.
-func (n *Node) localBackups(log env.Log) *backup.Local {
-	stored, ok := log.(*etcd.Log)
-	if !ok || n.certs.Identity().Autoscaled() {
-		return nil
-	}
-	return &backup.Local{
-		Describe: n.describeBackup, Build: n.opts.Build.ID(), Log: stored, Cores: n.permanentCores, KeysChanged: n.shared.KeysChanged,
+// backups returns the writer of this node's backups. Its Log is nil if the node keeps no local ones: the disk of an autoscaled node does not last.
+func (n *Node) backups(log env.Log) *backup.Service {
+	s := &backup.Service{
+		Config: func() config.Config { return n.settings.Load().cfg }, Describe: n.describeBackup, Build: n.opts.Build.ID(), Data: n.writeData,
+		Cores: n.permanentCores, KeysChanged: n.shared.KeysChanged, Network: n.env.Network, Disks: n.env.Disks, Metrics: n.metrics, Logger: n.logger,
 		HasRooms: func() bool { count := n.logState().Rooms; return count == nil || count() > 0 },
-		Disks:    n.env.Disks, Logger: n.logger, Report: func(problems []string) { n.localBackupWarnings.Store(&problems) },
+		Removed:  func(id rotunda.NodeID) bool { return n.shared.Removed(id) && n.shared.Settled() },
+		CatchUp: func(ctx context.Context) {
+			notes, err := n.services.Load().logAdmin.Restore(ctx, http.NoBody, false, func(audit.Entry) {})
+			n.logger.Warn("the restored control log lacked data of this node's local backups, which the node has merged", "detail", notes, "error", err)
+		},
 	}
+	if stored, ok := log.(*etcd.Log); ok && !n.certs.Identity().Autoscaled() {
+		s.Log = stored
+	}
+	if backup.Generated(n.cfg.Data) {
+		s.Duty, s.Members = log.Table(backup.Stream), n.members.List
+	}
+	return s
 }
 
 // permanentCores counts the nodes that keep local backups, including those that are missing.
@@ -93,8 +101,8 @@ func (n *Node) permanentCores() (count int) {
 
 // backUpBeforeStart backs up a log from a release without local backups, before this release changes it.
 func (n *Node) backUpBeforeStart(ctx context.Context, log env.Log) {
-	if local, empty := n.localBackups(log), n.logStart.empty.Load(); local != nil && empty != nil && !*empty {
-		local.BeforeStart(ctx)
+	if s, empty := n.backups(log), n.logStart.empty.Load(); s.Log != nil && empty != nil && !*empty {
+		s.BeforeStart(ctx)
 	}
 }
 
@@ -116,25 +124,16 @@ func (n *Node) runBackups(ctx context.Context) error {
 			n.logger.Warn("cannot import the restored avatars; the next start tries again", "error", err)
 		}
 	}
-	schedule := backup.Schedule{
-		Removed: func(id rotunda.NodeID) bool { return n.shared.Removed(id) && n.shared.Settled() },
-		Config:  func() config.Config { return n.settings.Load().cfg }, Network: n.env.Network, Disks: n.env.Disks,
-		Describe: n.describeBackup, Data: n.writeData, KeysChanged: n.shared.KeysChanged, Metrics: n.metrics, Logger: n.logger,
-		Report: func(problems []string) {
-			n.backupWarnings.Store(&problems)
-			n.backsUpElsewhere.Store(backup.Elsewhere(n.settings.Load().cfg, n.env.Disks))
-		},
-	}
-	if backup.Generated(n.cfg.Data) {
-		schedule.Duty, schedule.Members = n.services.Load().log.Table(backup.Stream), n.members.List
-	}
 	var running sync.WaitGroup
 	defer running.Wait()
-	if local := n.localBackups(n.services.Load().log); local != nil {
-		schedule.Log = local.Log
-		running.Go(func() { local.Run(ctx) })
+	s := n.backups(n.services.Load().log)
+	if s.Log != nil {
+		running.Go(func() { s.RunLocal(ctx, func(problems []string) { n.localBackupWarnings.Store(&problems) }) })
 	}
-	schedule.Run(ctx)
+	s.RunScheduled(ctx, func(problems []string) {
+		n.backupWarnings.Store(&problems)
+		n.backsUpElsewhere.Store(backup.Elsewhere(n.settings.Load().cfg, n.env.Disks))
+	})
 	return nil
 }
 

@@ -24,6 +24,7 @@ import (
 	"rotunda/node/env"
 	"rotunda/node/feature"
 	"rotunda/node/membership"
+	"rotunda/node/ops/backup"
 	"rotunda/node/ops/logadmin"
 	"rotunda/node/ops/pki"
 )
@@ -45,7 +46,10 @@ func (n *Node) openLog(ctx context.Context) (env.Log, error) {
 	}
 	n.names.ServeDefaultResolver()
 	c := n.logConfig()
-	if len(c.Endpoints) == 0 {
+	if len(c.Endpoints) > 0 {
+		return etcd.Open(ctx, c)
+	}
+	open := func() (*etcd.Log, error) {
 		empty, err := c.Empty()
 		empty = empty && err == nil // etcd.Open reports any problem with the directory
 		n.logStart.empty.Store(&empty)
@@ -54,8 +58,12 @@ func (n *Node) openLog(ctx context.Context) (env.Log, error) {
 				return nil, err
 			}
 		}
+		return etcd.Open(ctx, c)
 	}
-	return etcd.Open(ctx, c)
+	if len(c.Peers) > 1 { // the other control nodes have copies
+		return open()
+	}
+	return backup.OpenLog(ctx, backup.About{Node: n.cfg.ID, Data: n.cfg.Data}, n.logger, open)
 }
 
 // etcdLog returns the control log, or nil if it is not open or not etcd.

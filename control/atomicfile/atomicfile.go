@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"syscall"
 )
 
 // halfSuffix is of files that were not finished; nothing was said about them yet.
@@ -135,7 +136,7 @@ func (d *Disk) SyncDir(dir string) error {
 		if runtime.GOOS == "windows" { // which syncs no folders
 			return f.Close()
 		}
-		return errors.Join(f.Sync(), f.Close())
+		return errors.Join(ignore(ignore(f.Sync(), syscall.EINVAL), errors.ErrUnsupported), f.Close()) // some network shares cannot sync directories
 	})
 }
 

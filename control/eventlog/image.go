@@ -22,13 +22,19 @@ func (c Clock) Covers(other Clock) bool {
 	return true
 }
 
-func (c Clock) join(other Clock) Clock {
+// Join returns the later revision of each log.
+func (c Clock) Join(other Clock) Clock {
 	all := Clock{}
 	maps.Copy(all, c)
 	for log, revision := range other {
 		all[log] = max(all[log], revision)
 	}
 	return all
+}
+
+// Related reports whether two clocks belong to descendants of the same log.
+func (c Clock) Related(other Clock) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(c)), func(log string) bool { return log != "" && other.Covers(Clock{log: 0}) })
 }
 
 // Lineage records which writes a log has received from restores. The log stores it, and its backups include it.
@@ -102,7 +108,7 @@ func (v Version) within(c Clock) bool {
 
 // NewImage returns an image of a log at a revision, without streams.
 func NewImage(log string, revision int64, lineage Lineage, taken time.Time) *Image {
-	lineage.Seen = lineage.Seen.join(nil)
+	lineage.Seen = lineage.Seen.Join(nil)
 	lineage.Seen[log] = revision
 	return &Image{Lineage: lineage, Log: log, Taken: taken, Streams: map[rotunda.RoomID]Stream{}}
 }
@@ -130,16 +136,6 @@ func (im *Image) AddRow(id rotunda.RoomID, r Row) {
 		im.Streams[id] = s
 	}
 	s.Rows[r.Key] = Value{r.Value, im.versionAt(r.Version)}
-}
-
-// Related reports whether two images descend from the same log.
-func (im *Image) Related(other *Image) bool {
-	for log := range im.Seen {
-		if _, ok := other.Seen[log]; ok && log != "" {
-			return true
-		}
-	}
-	return false
 }
 
 // Change is a difference between two images in one stream.
@@ -181,7 +177,7 @@ func (s Stream) End() Position {
 
 // After returns the lineage that the log of im has after a restore has changed it to merged in the given revisions.
 func (im *Image) After(merged *Image, written Restored) Lineage {
-	next := Lineage{Seen: merged.Seen.join(nil), Undone: merged.Undone, Restores: im.Restores}
+	next := Lineage{Seen: merged.Seen.Join(nil), Undone: merged.Undone, Restores: im.Restores}
 	if delete(next.Seen, im.Log); len(next.Seen) > 0 && len(written.Revisions) > 0 {
 		next.Restores = append(slices.Clip(next.Restores), Restored{next.Seen, written.Revisions})
 	}

@@ -21,7 +21,7 @@ func Merge(ctx context.Context, a, b *Image) *Image {
 	if b = b.dated(ctx, a); !b.Live && a.Seen.Covers(b.Seen) { // revisions outrank the time of day
 		a, b = b, a
 	}
-	m.Seen, m.Undone = a.Seen.join(b.Seen), a.Undone.join(b.Undone)
+	m.Seen, m.Undone = a.Seen.Join(b.Seen), a.Undone.Join(b.Undone)
 	m.Damaged, m.Forked = slices.Concat(a.Damaged, b.Damaged), slices.Concat(a.Forked, b.Forked)
 	for id := range m.Streams {
 		if m.Streams[id] = m.mergeStream(ctx, id, a, b); m.Streams[id].History == nil && len(m.Streams[id].Rows) == 0 {
@@ -143,7 +143,7 @@ func (im *Image) dated(ctx context.Context, other *Image) *Image {
 // RolledBack returns the content of im as the successor of newer, so that no later merge brings back what newer has added.
 func (im *Image) RolledBack(newer *Image) *Image {
 	out := *im
-	out.Undated, out.Seen = false, im.Seen.join(newer.Seen)
+	out.Undated, out.Seen = false, im.Seen.Join(newer.Seen)
 	for log := range out.Seen {
 		out.Seen[log] = 1 << 62 // another node may have a later copy
 	}

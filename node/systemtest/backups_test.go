@@ -37,7 +37,7 @@ func TestEveryFeatureSurvivesARestore(t *testing.T) {
 	}
 	cfg := m.Nth(0).Config()
 	m.Stop(m.Nth(0))
-	for _, dir := range []string{"log", "avatars"} {
+	for _, dir := range []string{"log", "avatars", "local-backups"} {
 		noError(t, os.RemoveAll(filepath.Join(cfg.Data, dir)))
 	}
 	m.Restart(m.Nth(0))
@@ -49,7 +49,7 @@ func TestEveryFeatureSurvivesARestore(t *testing.T) {
 	m.Nth(0).WantRecovery(guest, key)
 }
 
-// A single node without any backup setting loses its log, and is started once without it.
+// A single node without any backup setting loses its log, and recovers by itself.
 func TestEveryFeatureSurvivesByLocalBackups(t *testing.T) {
 	t.Parallel()
 	m := startRealNodes(t, 1, meshtest.AllowRecording, node.Features()...)
@@ -65,18 +65,8 @@ func TestEveryFeatureSurvivesByLocalBackups(t *testing.T) {
 	m.Stop(m.Nth(0))
 	noError(t, os.RemoveAll(filepath.Join(cfg.Data, "log")))
 	m.Restart(m.Nth(0))
-	awaitHealth("run `rotunda restore`")
-	m.Stop(m.Nth(0))
-	in, err := backup.OpenLocal(t.Context(), cfg.Data)
-	noError(t, err)
-	defer in.Close()
-	staged, err := backup.Restore{LocalData: cfg.Data, Origin: in}.Stage(t.Context(), in)
-	noError(t, err)
-	noError(t, staged.Install(t.Context()))
-	staged.Discard()
-	m.Restart(m.Nth(0))
 	wantSameReads(t, before, read())
-	if awaitHealth("all copies"); strings.Contains(m.Nth(0).AdminGet("/healthz").Body, "rotunda restore") {
+	if awaitHealth("all copies"); strings.Contains(m.Nth(0).AdminGet("/healthz").Body, "restore") {
 		t.Error("the restored node still asks for a restore")
 	}
 }
@@ -114,7 +104,7 @@ func TestEveryFeatureSurvivesTheLossOfAllMachines(t *testing.T) {
 	staged, err := backup.Restore{Confirmed: true}.Stage(t.Context(), &file)
 	noError(t, err)
 	if err := staged.Install(t.Context()); err != nil || len(staged.Missing) > 0 || staged.Recordings != 1 {
-		t.Fatalf("restore: %v, %+v", err, staged.Report)
+		t.Fatalf("restore: %v, missing %v, %d recordings", err, staged.Missing, staged.Recordings)
 	}
 	staged.Discard()
 	m.Restart(m.Nth(0))

@@ -3,17 +3,23 @@ package etcd
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"hash"
 	"io"
+	"slices"
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"rotunda"
 )
 
 // A backup holds the whole log at one revision:
@@ -33,6 +39,10 @@ const sourceKey = prefix + "about/"
 
 // filePrefix precedes the names of the files in a backup. It sorts after all keys of the log, and older versions ignore it.
 const filePrefix = prefix + "~file/_files/"
+
+// The last keys of a backup date it. originKey has an origin as JSON. The keys with revisionsPrefix have the revision of each key of the
+// log in turn, as varints. Older versions ignore them.
+const originKey, revisionsPrefix = prefix + "~origin/_origin/", prefix + "~revisions/_revisions/"
 
 // Files calls add with files that belong into a backup although they are not in the log, in ascending order of their names.
 type Files func(add func(name string, content []byte) error) error
@@ -77,35 +87,12 @@ func (l *Log) Backup(ctx context.Context, w io.Writer, files ...Files) error {
 	if _, err := out.WriteString(backupMagic); err != nil {
 		return err
 	}
-	write := func(page []*mvccpb.KeyValue) error {
-		for _, kv := range page {
-			for _, b := range [][]byte{kv.Key, kv.Value} {
-				if _, err := out.Write(appendField(nil, b)); err != nil {
-					return err
-				}
-			}
-		}
-		return nil
-	}
-	if id := l.ID(); id != "" {
-		if err := write([]*mvccpb.KeyValue{{Key: []byte(sourceKey), Value: sourceOf(id)}}); err != nil {
-			return err
-		}
-	}
-	var options []clientv3.OpOption
-	if own := l.server(); own != nil && own.Server.Leader() == 0 {
-		options = append(options, clientv3.WithSerializable())
-	}
-	if _, err := l.scan(ctx, prefix, write, options...); err != nil {
+	err := l.backUpKeys(ctx, files, func(key string, value []byte) error {
+		_, err := out.Write(appendField(appendField(out.AvailableBuffer(), []byte(key)), value))
+		return err
+	})
+	if err != nil {
 		return fmt.Errorf("backup: %w", err)
-	}
-	for _, each := range files {
-		err := each(func(name string, content []byte) error {
-			return write([]*mvccpb.KeyValue{{Key: []byte(filePrefix + name), Value: content}})
-		})
-		if err != nil {
-			return fmt.Errorf("backup: %w", err)
-		}
 	}
 	if _, err := out.Write(make([]byte, 4)); err != nil {
 		return err
@@ -113,19 +100,68 @@ func (l *Log) Backup(ctx context.Context, w io.Writer, files ...Files) error {
 	if err := out.Flush(); err != nil {
 		return err
 	}
-	_, err := w.Write(sum.Sum(nil))
+	_, err = w.Write(sum.Sum(nil))
 	return err
 }
 
-// Version returns a number that changes with each append to a stream, but not with changes of rows.
-func (l *Log) Version(ctx context.Context) (int64, error) {
-	resp, err := askWithin(ctx, l, scanAttemptTimeout, func(ctx context.Context) (*clientv3.GetResponse, error) {
-		return l.client().Get(ctx, headPrefix, append(clientv3.WithLastRev(), clientv3.WithKeysOnly())...)
+// backUpKeys calls write with the keys of a backup, in order.
+func (l *Log) backUpKeys(ctx context.Context, files []Files, write func(key string, value []byte) error) error {
+	var options []clientv3.OpOption
+	if own := l.server(); own != nil && own.Server.Leader() == 0 {
+		options = append(options, clientv3.WithSerializable())
+	}
+	o, err := l.origin(ctx, options...)
+	if source, _ := hex.DecodeString(o.log); err == nil && len(source) > 0 {
+		err = write(sourceKey, source)
+	}
+	if err != nil {
+		return err
+	}
+	var revisions []int64
+	o.Revision, err = l.scan(ctx, prefix, func(page []*mvccpb.KeyValue) (err error) {
+		for _, kv := range page {
+			revisions, err = append(revisions, kv.ModRevision), cmp.Or(err, write(string(kv.Key), kv.Value))
+		}
+		return err
+	}, options...)
+	for _, each := range files {
+		if err == nil {
+			err = each(func(name string, content []byte) error { return write(filePrefix+name, content) })
+		}
+	}
+	if err != nil || o.log == "" { // revisions mean nothing without the name of their log
+		return err
+	}
+	text, _ := json.Marshal(o) // numbers and strings always encode
+	err = write(originKey, text)
+	for i, part := range slices.Collect(slices.Chunk(revisions, backupValueMax/binary.MaxVarintLen64)) {
+		var value []byte
+		for _, revision := range part {
+			value = binary.AppendVarint(value, revision)
+		}
+		err = cmp.Or(err, write(numbered(revisionsPrefix, uint64(i)), value))
+	}
+	return err
+}
+
+// appendField appends a key or a value of a backup.
+func appendField(b, field []byte) []byte {
+	return append(binary.BigEndian.AppendUint32(b, uint32(len(field))), field...)
+}
+
+// Version returns a number that changes with every write, except with those to the rows of one small table.
+func (l *Log) Version(ctx context.Context, except rotunda.RoomID) (int64, error) {
+	resp, err := ask(ctx, l, func(ctx context.Context) (*clientv3.GetResponse, error) {
+		return l.client().Get(ctx, tablePrefix(except), clientv3.WithPrefix())
 	})
-	if err != nil || len(resp.Kvs) == 0 {
+	if err != nil {
 		return 0, err
 	}
-	return resp.Kvs[0].ModRevision, nil
+	version := resp.Header.Revision
+	for _, kv := range resp.Kvs {
+		version -= kv.Version // the number of its writes
+	}
+	return version, nil
 }
 
 // readBackup calls fn with every key and value. The backup is known to be valid only once readBackup returns nil.

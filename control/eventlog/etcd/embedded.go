@@ -104,6 +104,9 @@ func (c Config) start(ctx context.Context) (*session, error) {
 	} else if err == nil && !c.grows() {
 		err = c.checkStandalone(ec.Dir)
 	}
+	if err == nil && len(c.Peers) <= 1 {
+		err = checkWAL(c.DataDir)
+	}
 	if err == nil && len(ec.ListenClientUrls) > 0 { // the CAs may have changed while bootstrap waited
 		s.trusted = c.TLS.authorities()
 		if _, err = c.readableCA(); err == nil {
@@ -130,19 +133,19 @@ func (c Config) start(ctx context.Context) (*session, error) {
 	return s, nil
 }
 
-// errDamaged means that etcd failed during startup. etcd's own error has been logged.
-var errDamaged = errors.New("etcd cannot start from the data directory")
+// ErrDamaged means that the files of the embedded etcd are damaged. etcd's own error has been logged.
+var ErrDamaged = errors.New("etcd cannot start from the data directory")
 
 // startEtcd starts etcd in a separate goroutine, because on corrupt files etcd either panics or logs a fatal error,
 // which ends the goroutine.
 func startEtcd(ec *embed.Config) (server *embed.Etcd, err error) {
 	done := make(chan struct{})
-	err = errDamaged
+	err = ErrDamaged
 	go func() {
 		defer close(done)
 		defer func() {
 			if p := recover(); p != nil {
-				err = fmt.Errorf("%w: %v", errDamaged, describePanic(p))
+				err = fmt.Errorf("%w: %v", ErrDamaged, describePanic(p))
 			}
 		}()
 		server, err = embed.StartEtcd(ec)
@@ -166,7 +169,7 @@ func (s *session) waitReady(ctx context.Context, c Config) error {
 		defer t.Stop()
 		late = t.C
 	}
-	err := errDamaged
+	err := ErrDamaged
 	select {
 	case <-s.server.Server.ReadyNotify():
 		return nil

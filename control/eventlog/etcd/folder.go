@@ -35,7 +35,7 @@ func readDir(dir string) (folder, error) {
 		return nil, fmt.Errorf("%s is in use: %w", dir, err)
 	}
 	defer unlock()
-	file, err := os.Open(filepath.Join(dir, "etcd", "member", "snap", "db"))
+	file, err := os.Open(storePath(dir))
 	if err != nil {
 		return nil, err
 	}
@@ -129,6 +129,14 @@ func keyValue(b []byte) (key, value []byte, ok bool) {
 		b = b[number:]
 	}
 	return key, value, key != nil
+}
+
+// get returns the zero row if the key does not exist.
+func (f folder) get(key string) row {
+	if i, ok := slices.BinarySearchFunc(f, key, func(r row, key string) int { return strings.Compare(r.key, key) }); ok {
+		return f[i]
+	}
+	return row{}
 }
 
 // look implements source.

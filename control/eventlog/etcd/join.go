@@ -153,7 +153,7 @@ func (c Config) checkStandalone(dir string) error {
 	}
 	slices.Sort(others)
 	return fmt.Errorf("%s share the log in %s with this node but are not listed in log.control: list them there, or run `rotunda log remove` for each while they are running, "+
-		"or empty the directory to discard the log", strings.Join(others, " and "), c.DataDir)
+		"or empty the directory to continue alone from the local backups", strings.Join(others, " and "), c.DataDir)
 }
 
 // join asks the other members to admit this node, whose data directory is empty.
@@ -340,7 +340,7 @@ func (c Config) ownMembers(dir string) (members []*membership.Member, err error)
 	err = walkFile(filepath.Join(dir, "member", "snap", "db"), "members", func(_, value []byte) error {
 		m := new(membership.Member)
 		if err := json.Unmarshal(value, m); err != nil {
-			return fmt.Errorf("%w: %w", errDamaged, err)
+			return fmt.Errorf("%w: %w", ErrDamaged, err)
 		}
 		members = append(members, m)
 		return nil

@@ -76,8 +76,8 @@ func TestBackupRestoreVerify(t *testing.T) {
 	}
 	close(stop)
 	<-stopped
-	if _, err := l.Restore(t.Context(), bytes.NewReader(backup.Bytes())); !errors.Is(err, ErrNothingMissing) {
-		t.Errorf("restore over the same rooms: %v, want ErrNothingMissing", err)
+	if done, err := l.Restore(t.Context(), imageOf(t, backup.Bytes())); err != nil || done.Written > 0 {
+		t.Errorf("restore over the same rooms: %+v, %v, want no writes", done, err)
 	}
 	if err := VerifyDir(t.Context(), dir, func(eventlog.Report) error { return nil }); err == nil || errors.Is(err, eventlog.ErrBroken) {
 		t.Errorf("verify a folder in use: %v", err)
@@ -100,16 +100,16 @@ func TestBackupRestoreVerify(t *testing.T) {
 	for name, bad := range map[string][]byte{
 		"cut": backup.Bytes()[:backup.Len()-1], "flipped": flip(backup.Bytes(), backup.Len()/2), "empty": nil, "other": []byte("PK\x03\x04"),
 	} {
-		if _, err := back.Restore(t.Context(), bytes.NewReader(bad)); !errors.Is(err, ErrBackup) {
+		if _, err := ReadImage(bytes.NewReader(bad), nil); !errors.Is(err, ErrBackup) {
 			t.Errorf("restore of a backup that is %s: %v, want ErrBackup", name, err)
 		}
 	}
 	// Streams that nodes write at startup are kept and do not block a restore. room-002 stands in for one.
 	own := eventlogtest.MustAppend(t, back, "room-002", eventlog.Position{}, "own")
-	if _, err := back.Restore(t.Context(), bytes.NewReader(backup.Bytes()), "room-003"); !errors.Is(err, ErrNotEmpty) {
+	if _, err := back.Restore(t.Context(), imageOf(t, backup.Bytes()), "room-003"); !errors.Is(err, ErrNotEmpty) {
 		t.Errorf("restore over another chain: %v, want ErrNotEmpty", err)
 	}
-	if _, err := back.Restore(t.Context(), bytes.NewReader(backup.Bytes()), "room-002"); err != nil {
+	if _, err := back.Restore(t.Context(), imageOf(t, backup.Bytes()), "room-002"); err != nil {
 		t.Fatal(err)
 	}
 	want["room-002"] = own
@@ -178,13 +178,13 @@ func TestRestoreBesideWhatIsThere(t *testing.T) {
 	if _, err := back.client().Put(t.Context(), entryKey("half", 1), "a beginning"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := back.Restore(t.Context(), bytes.NewReader(backup.Bytes())); err != nil {
+	if _, err := back.Restore(t.Context(), imageOf(t, backup.Bytes())); err != nil {
 		t.Fatal(err)
 	}
 	wantRooms(t, verifyLog(back), want)
 	other := open(t, Config{Name: "three", DataDir: t.TempDir()})
 	eventlogtest.MustAppend(t, other, "lost", eventlog.Position{}, "another history")
-	if _, err := other.Restore(t.Context(), bytes.NewReader(backup.Bytes())); !errors.Is(err, ErrNotEmpty) {
+	if _, err := other.Restore(t.Context(), imageOf(t, backup.Bytes())); !errors.Is(err, ErrNotEmpty) {
 		t.Errorf("restore over another history: %v, want ErrNotEmpty", err)
 	}
 }
@@ -308,61 +308,41 @@ func eventually(t *testing.T, what string, try func() error) {
 	}
 }
 
-// rereading is a reader that calls before on every Seek.
-type rereading struct {
-	io.ReadSeeker
+// duringRestore returns the image of a backup that calls fn when Restore verifies the stream id, which is after it has read the log and
+// before it writes.
+func duringRestore(t *testing.T, backup []byte, id rotunda.RoomID, fn func()) *eventlog.Image {
+	im := imageOf(t, backup)
+	history := im.Streams[id].History
+	history.Reader = interrupted{history.Reader, sync.OnceFunc(fn)}
+	return im
+}
+
+type interrupted struct {
+	eventlog.Reader
 	before func()
 }
 
-func (r rereading) Seek(offset int64, whence int) (int64, error) {
+func (r interrupted) Snapshots(ctx context.Context, id rotunda.RoomID) ([]eventlog.Snapshot, error) {
 	r.before()
-	return r.ReadSeeker.Seek(offset, whence)
+	return r.Reader.Snapshots(ctx, id)
 }
 
-// A starting node creates a stream just after Restore has determined which streams are missing. The node's version is
-// kept.
-func TestRestoreWhileANodeStarts(t *testing.T) {
-	l := open(t, Config{Name: "one", DataDir: t.TempDir()})
-	talk := eventlogtest.MustAppend(t, l, "talk", eventlog.Position{}, "a", "b")
+// After Restore has read the log, nodes create a stream, write a room back and append to it, and write a row. Their versions are kept.
+func TestRestoreWhileNodesWrite(t *testing.T) {
+	l, back := open(t, Config{Name: "one", DataDir: t.TempDir()}), open(t, Config{Name: "two", DataDir: t.TempDir()})
+	eventlogtest.MustAppend(t, l, "both", eventlog.Position{}, "a", "b")
+	want := map[string]eventlog.Position{"both": eventlogtest.MustAppend(t, back, "both", eventlog.Position{}, "c")}
+	eventlogtest.MustAppend(t, l, "talk", eventlog.Position{}, "a", "b")
 	eventlogtest.MustAppend(t, l, "own", eventlog.Position{}, "old")
-	var backup bytes.Buffer
-	if err := l.Backup(t.Context(), &backup); err != nil {
-		t.Fatal(err)
+	setRow(t, l, "_rows", "key", "old")
+	im := duringRestore(t, backupOf(t, l), "both", func() {
+		want["own"] = eventlogtest.MustAppend(t, back, "own", eventlog.Position{}, "new")
+		want["talk"] = eventlogtest.MustAppend(t, back, "talk", eventlog.Position{}, "a", "b", "c")
+		setRow(t, back, "_rows", "key", "new")
+	})
+	if _, err := back.Restore(t.Context(), im, "both"); err != nil || len(want) != 3 {
+		t.Fatalf("got %v, and the writes %v", err, want)
 	}
-	back := open(t, Config{Name: "two", DataDir: t.TempDir()})
-	read, own := 0, eventlog.Position{}
-	begin := func() {
-		if read++; read == 2 { // the first pass only validates the backup
-			own = eventlogtest.MustAppend(t, back, "own", eventlog.Position{}, "new")
-		}
-	}
-	if _, err := back.Restore(t.Context(), rereading{bytes.NewReader(backup.Bytes()), begin}, "own"); err != nil {
-		t.Fatal(err)
-	}
-	wantRooms(t, verifyLog(back), map[string]eventlog.Position{"own": own, "talk": talk})
-}
-
-// A node restores a room during Restore and appends to it immediately, so the head in the backup is stale.
-func TestRestoreWhileANodePutsBack(t *testing.T) {
-	l := open(t, Config{Name: "one", DataDir: t.TempDir()})
-	end := eventlogtest.MustAppend(t, l, "talk", eventlog.Position{}, "a", "b")
-	var backup bytes.Buffer
-	if err := l.Backup(t.Context(), &backup); err != nil {
-		t.Fatal(err)
-	}
-	known := eventlogtest.CopyOf(t, l, "talk", eventlog.Position{})
-	back := open(t, Config{Name: "two", DataDir: t.TempDir()})
-	meanwhile := func() {
-		if r, err := back.Repair(t.Context(), "talk", known, eventlogtest.Tens); err != nil || r.Head == nil {
-			return // the entries are not restored yet, or the repair is already done
-		}
-		end = eventlogtest.MustAppend(t, back, "talk", end, "c")
-	}
-	if _, err := back.Restore(t.Context(), rereading{bytes.NewReader(backup.Bytes()), meanwhile}); err != nil {
-		t.Fatal(err)
-	}
-	if end.Seq != 3 {
-		t.Fatalf("nobody was faster: %v", end)
-	}
-	wantRooms(t, verifyLog(back), map[string]eventlog.Position{"talk": end})
+	wantRooms(t, verifyLog(back), want)
+	wantRows(t, back, "_rows", "key=new")
 }

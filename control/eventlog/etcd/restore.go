@@ -3,12 +3,10 @@ package etcd
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
 	"slices"
-	"strings"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -21,237 +19,191 @@ const (
 	// restoreOpsMax and restoreBytes limit one transaction of a restore.
 	restoreOpsMax = 64
 	restoreBytes  = 1 << 20
-	// restoredKey exists once a restore has completed. Like idKey, it is not part of backups.
-	restoredKey = "/rotunda/restored"
+	// lineageKey holds the log's eventlog.Lineage as JSON once a restore has completed. Like idKey, it is outside the prefix.
+	lineageKey = "/rotunda/restored"
 )
 
-var (
-	// ErrNotEmpty means that the target log has a conflicting history for a room.
-	ErrNotEmpty = errors.New("the log is not empty")
-	// ErrNothingMissing means that the log lacks nothing that the backup could restore.
-	ErrNothingMissing = errors.New("nothing was restored: the log already contains everything in the backup")
-)
+// ErrNotEmpty means that the target log has a conflicting history for a stream.
+var ErrNotEmpty = errors.New("the log is not empty")
 
-// Skipped lists the parts of a backup that Restore did not load.
-type Skipped struct {
-	// Replaced lists the automatic streams that nodes have started again. Neither they nor their tables were restored.
-	Replaced []rotunda.RoomID
-	// Newer counts, for each stream, the rows for which the log already had another value.
-	Newer map[rotunda.RoomID]int
-	// InUse counts the rows of existing streams that were ignored because the log may have deleted them on purpose.
-	InUse int
+// Restored is the outcome of a restore.
+type Restored struct {
+	Written int              // the number of keys that were written or deleted
+	Forked  []rotunda.RoomID // the streams for which the log has another history; neither they nor their tables were restored
 }
 
-// Restore loads a backup into an empty log and then verifies its streams. It validates the whole backup before writing
-// anything.
+// Restore merges an image from this package into the log, which may be in use, and verifies the streams that it has written. A node's
+// concurrent write wins. An interrupted restore can be repeated.
 //
-// A node that still has a room in memory writes it back to the log on its own. Restore therefore keeps existing streams
-// that contain the backup's entries or were created after the backup. Nodes do not write tables back, so Restore adds the
-// missing rows of these streams too, unless the log is the backup's source or has completed a restore before.
-//
-// It returns ErrNothingMissing if it wrote nothing, and ErrNotEmpty if the log has a different history for a stream. An
-// interrupted restore can be repeated.
-//
-// automatic lists the streams that nodes write at startup. The log's version of such a stream may have another history.
-func (l *Log) Restore(ctx context.Context, r io.ReadSeeker, automatic ...rotunda.RoomID) (Skipped, error) {
-	start, err := r.Seek(0, io.SeekCurrent)
+// It writes nothing and returns ErrNotEmpty if an unrelated log has a different history for a stream, unless that is among the automatic
+// streams, which nodes write at startup. The error wraps eventlog.ErrBroken if everything was restored but the image has a damaged stream.
+func (l *Log) Restore(ctx context.Context, from *eventlog.Image, automatic ...rotunda.RoomID) (done Restored, err error) {
+	live, err := l.liveImage(ctx)
 	if err != nil {
-		return Skipped{}, err
+		return done, fmt.Errorf("restore: %w", err)
 	}
-	job := restore{log: l, automatic: automatic, heads: map[rotunda.RoomID]eventlog.Position{}, skipped: Skipped{Newer: map[rotunda.RoomID]int{}}}
-	if err := readBackup(r, job.survey); err != nil {
-		return Skipped{}, err
+	source := *from
+	source.Forked = nil
+	merged := eventlog.Merge(ctx, &source, live)
+	if ctx.Err() != nil {
+		return done, ctx.Err()
 	}
-	if err := job.plan(ctx); err != nil {
-		return Skipped{}, err
-	}
-	// The heads are written last, because readers see a stream only once it has a head.
-	for _, pass := range []func(context.Context, string, []byte) error{job.putContent, job.putHead} {
-		if _, err := r.Seek(start, io.SeekStart); err != nil {
-			return Skipped{}, err
-		}
-		if err := readBackup(r, func(key string, value []byte) error { return pass(ctx, key, value) }); err != nil {
-			return Skipped{}, err
-		}
-		if err := job.flush(ctx); err != nil {
-			return Skipped{}, err
+	for _, id := range merged.Forked {
+		if !slices.Contains(automatic, id) && !from.Seen.Related(live.Seen) {
+			return done, fmt.Errorf("%w: it has a different history for %s; use `rotunda restore` on a stopped node", ErrNotEmpty, id)
 		}
 	}
-	return job.skipped, job.finish(ctx)
-}
-
-// Restored reports whether the backup of another log has been restored into this one.
-func (l *Log) Restored(ctx context.Context) (bool, error) {
-	found, _, err := l.look(ctx, span{from: restoredKey})
-	return err == nil && len(found[0]) > 0, err
-}
-
-// restore is one call of Restore.
-type restore struct {
-	log       *Log
-	automatic []rotunda.RoomID
-
-	source []byte // the value of sourceKey; nil in backups of older versions
-	heads  map[rotunda.RoomID]eventlog.Position
-
-	missing  map[rotunda.RoomID]bool // the streams that the log lacks
-	existing int                     // the number of other streams, without the automatic ones
-	addRows  bool                    // existing streams get their missing rows
-
-	pending []pendingPut
-	bytes   int // of pending
-	written int
-	skipped Skipped
-}
-
-// pendingPut is a write that is skipped if the key unless exists.
-type pendingPut struct {
-	key, unless string
-	value       []byte
-}
-
-func (j *restore) survey(key string, value []byte) (err error) {
-	switch {
-	case key == sourceKey:
-		j.source = value
-	case strings.HasPrefix(key, headPrefix):
-		j.heads[streamOf(key)], _, err = cutPosition(value)
+	job, changes := restore{log: l}, live.ChangesTo(merged)
+	// Readers see a stream only once it has a head, and the keys of its old history are needed until then.
+	for _, pass := range []func(context.Context, eventlog.Change){job.putRows, job.putContent, job.putHead, job.deleteReplaced} {
+		for _, c := range changes {
+			pass(ctx, c)
+		}
+		job.flush(ctx)
 	}
-	return err
+	next := live.After(merged, job.revisions)
+	if job.err == nil && (job.written > 0 || !live.Seen.Covers(next.Seen)) {
+		text, _ := json.Marshal(next) // numbers and strings always encode
+		_, job.err = l.client().Put(ctx, lineageKey, string(text))
+	}
+	if done = (Restored{job.written, merged.Forked}); job.err != nil {
+		return done, fmt.Errorf("restore: %w", appendError(job.err))
+	}
+	for _, c := range changes {
+		if c.Moves() && err == nil {
+			report, failure := eventlog.Verify(ctx, l, c.ID)
+			err = errors.Join(failure, report.Err)
+		}
+	}
+	return done, errors.Join(err, ctx.Err())
 }
 
-// plan compares the backup's streams with those of the log.
-func (j *restore) plan(ctx context.Context) error {
-	j.missing = map[rotunda.RoomID]bool{}
-	for id := range j.heads {
-		j.missing[id] = true
+func (l *Log) liveImage(ctx context.Context) (*eventlog.Image, error) {
+	if err := l.ensureID(ctx); err != nil {
+		return nil, appendError(err)
 	}
-	_, err := j.log.scan(ctx, headPrefix, func(page []*mvccpb.KeyValue) error {
+	o, err := l.origin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var keys folder
+	o.Revision, err = l.scan(ctx, prefix, func(page []*mvccpb.KeyValue) error {
 		for _, kv := range page {
-			if err := j.compare(ctx, streamOf(string(kv.Key))); err != nil {
-				return err
-			}
+			keys = append(keys, row{string(kv.Key), kv.Value, kv.ModRevision})
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	found, _, err := j.log.look(ctx, span{from: idKey}, span{from: restoredKey})
-	if err != nil {
-		return fmt.Errorf("restore: %w", err)
-	}
-	lost := len(j.missing) > 0 // the only evidence if the backup does not name its source
-	if j.source != nil {
-		lost = len(found[0]) == 0 || !bytes.Equal(j.source, sourceOf(string(found[0][0].value)))
-	}
-	j.addRows = lost && len(found[1]) == 0
-	return nil
+	live := o.image(keys)
+	live.Live = true
+	return live, err
 }
 
-// compare checks a stream that the log has against the backup.
-func (j *restore) compare(ctx context.Context, id rotunda.RoomID) error {
-	if !j.missing[id] {
-		return nil // it was created after the backup
-	}
-	delete(j.missing, id)
-	automatic := slices.Contains(j.automatic, id)
-	if !automatic {
-		j.existing++
-	}
-	switch _, _, err := j.log.Read(ctx, id, j.heads[id], 1); {
-	case errors.Is(err, eventlog.ErrBroken) && automatic:
-		j.skipped.Replaced = append(j.skipped.Replaced, id)
-	case errors.Is(err, eventlog.ErrBroken):
-		return fmt.Errorf("%w: it has a different history for %s", ErrNotEmpty, id)
-	case err != nil && !errors.Is(err, eventlog.ErrPruned):
-		return fmt.Errorf("restore: %w", err)
-	}
-	return nil
+// restore writes the changes of one call of Restore. After an error, it writes nothing more.
+type restore struct {
+	log       *Log
+	pending   []clientv3.Op
+	bytes     int // of pending
+	written   int
+	revisions eventlog.Restored
+	err       error
 }
 
-func isHead(key string) bool {
-	return strings.HasPrefix(key, headPrefix) || strings.HasPrefix(key, summaryPrefix)
+func unchanged(key string, revision int64) clientv3.Cmp {
+	return clientv3.Compare(clientv3.ModRevision(key), "=", revision)
 }
 
-// putContent restores a key other than a head or a summary. If a node restores or creates a stream meanwhile, the node's
-// version takes precedence.
-func (j *restore) putContent(ctx context.Context, key string, value []byte) error {
-	id, isRow := streamOf(key), strings.HasPrefix(key, rowPrefix)
-	switch {
-	case isHead(key), slices.Contains(j.skipped.Replaced, id):
-	case j.missing[id] && (!isRow || slices.Contains(j.automatic, id)):
-		return j.put(ctx, pendingPut{key, headKey(id), value})
-	case !isRow:
-	case j.missing[id] || j.addRows:
-		return j.put(ctx, pendingPut{key, key, value})
-	default:
-		j.skipped.InUse++
-	}
-	return nil
-}
-
-func (j *restore) putHead(ctx context.Context, key string, value []byte) error {
-	if !isHead(key) || !j.missing[streamOf(key)] {
+func keysOf(s eventlog.Stream) folder {
+	if s.History == nil {
 		return nil
 	}
-	return j.put(ctx, pendingPut{key, key, value})
+	return s.History.Reader.(reader).source.(folder)
 }
 
-func (j *restore) put(ctx context.Context, p pendingPut) error {
-	if len(j.pending) == restoreOpsMax || j.bytes+len(p.value) > restoreBytes {
-		if err := j.flush(ctx); err != nil {
-			return err
+func (j *restore) putRows(ctx context.Context, c eventlog.Change) {
+	for _, name := range c.Rows {
+		key := tablePrefix(c.ID) + name
+		op := clientv3.OpDelete(key)
+		if row, ok := c.To.Rows[name]; ok {
+			op = clientv3.OpPut(key, string(row.Data))
+		}
+		j.add(ctx, unchanged(key, c.From.Rows[name].Version.Revision), op)
+	}
+}
+
+// headKeys returns the keys of a stream that must change together.
+func headKeys(id rotunda.RoomID) []string { return []string{baseKey(id), headKey(id), summaryKey(id)} }
+
+func (j *restore) putContent(ctx context.Context, c eventlog.Change) {
+	if !c.Moves() {
+		return
+	}
+	old, heads := keysOf(c.From), headKeys(c.ID)
+	same := unchanged(headKey(c.ID), old.get(headKey(c.ID)).changed)
+	for _, r := range keysOf(c.To) {
+		if !slices.Contains(heads, r.key) && !bytes.Equal(old.get(r.key).value, r.value) {
+			j.add(ctx, same, clientv3.OpPut(r.key, string(r.value)))
 		}
 	}
-	j.pending, j.bytes = append(j.pending, p), j.bytes+len(p.value)
-	return nil
 }
 
-// flush writes the pending keys in one transaction.
-func (j *restore) flush(ctx context.Context) error {
-	if len(j.pending) == 0 {
-		return nil
+func (j *restore) putHead(ctx context.Context, c eventlog.Change) {
+	if !c.Moves() {
+		return
 	}
-	ops := make([]clientv3.Op, len(j.pending))
-	for i, p := range j.pending {
-		free := clientv3.Compare(clientv3.CreateRevision(p.unless), "=", 0)
-		ops[i] = clientv3.OpTxn([]clientv3.Cmp{free}, []clientv3.Op{clientv3.OpPut(p.key, string(p.value))}, []clientv3.Op{clientv3.OpGet(p.key)})
+	var ops []clientv3.Op
+	for _, key := range headKeys(c.ID) {
+		if r := keysOf(c.To).get(key); r.key != "" {
+			ops = append(ops, clientv3.OpPut(key, string(r.value)))
+		} else {
+			ops = append(ops, clientv3.OpDelete(key))
+		}
+	}
+	j.add(ctx, unchanged(headKey(c.ID), keysOf(c.From).get(headKey(c.ID)).changed), ops...)
+}
+
+// deleteReplaced deletes the entries, segments and snapshots that the newer history has compacted, which may hold erased data.
+func (j *restore) deleteReplaced(ctx context.Context, c eventlog.Change) {
+	if !c.Moves() {
+		return
+	}
+	next := keysOf(c.To)
+	moved := clientv3.Compare(clientv3.Value(headKey(c.ID)), "=", string(next.get(headKey(c.ID)).value))
+	for _, r := range keysOf(c.From) {
+		if next.get(r.key).key == "" && !slices.Contains(headKeys(c.ID), r.key) {
+			j.add(ctx, moved, clientv3.OpDelete(r.key))
+		}
+	}
+}
+
+// add queues operations that apply together if a condition holds.
+func (j *restore) add(ctx context.Context, condition clientv3.Cmp, ops ...clientv3.Op) {
+	size := 0
+	for _, op := range ops {
+		size += len(op.KeyBytes()) + len(op.ValueBytes())
+	}
+	if len(j.pending) == restoreOpsMax || j.bytes+size > restoreBytes {
+		j.flush(ctx)
+	}
+	j.pending, j.bytes = append(j.pending, clientv3.OpTxn([]clientv3.Cmp{condition}, ops, nil)), j.bytes+size
+}
+
+// flush writes the pending operations in one transaction.
+func (j *restore) flush(ctx context.Context) {
+	ops := j.pending
+	if j.pending, j.bytes = nil, 0; len(ops) == 0 || j.err != nil {
+		return
 	}
 	resp, err := j.log.client().Txn(ctx).Then(ops...).Commit()
-	if err != nil {
-		return fmt.Errorf("restore: %w", appendError(err))
+	if j.err = err; err != nil {
+		return
 	}
-	for i, p := range j.pending {
-		result := resp.Responses[i].GetResponseTxn()
-		if result.Succeeded {
+	before := j.written
+	for _, r := range resp.Responses {
+		if r.GetResponseTxn().Succeeded {
 			j.written++
-			continue
-		}
-		kept := result.Responses[0].GetResponseRange().Kvs
-		if strings.HasPrefix(p.key, rowPrefix) && (len(kept) == 0 || !bytes.Equal(kept[0].Value, p.value)) {
-			j.skipped.Newer[streamOf(p.key)]++
 		}
 	}
-	j.pending, j.bytes = nil, 0
-	return nil
-}
-
-// finish marks the log as restored and verifies the backup's streams in it.
-func (j *restore) finish(ctx context.Context) error {
-	if j.addRows {
-		if _, err := j.log.client().Put(ctx, restoredKey, ""); err != nil {
-			return fmt.Errorf("restore: %w", appendError(err))
-		}
+	if j.written > before {
+		j.revisions.Add(resp.Header.Revision)
 	}
-	if j.existing > 0 && j.written == 0 {
-		return ErrNothingMissing
-	}
-	for _, id := range slices.Sorted(maps.Keys(j.heads)) {
-		report, err := eventlog.Verify(ctx, j.log, id)
-		if err = errors.Join(err, report.Err); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -194,7 +194,7 @@ func (r Restricted) coversReadOnly(from, to string) bool {
 		to = from + "\x00"
 	}
 	for _, id := range r.ReadOnly {
-		for _, p := range []string{headKey(id), baseKey(id), summaryKey(id), entryPrefix(id), segmentPrefix(id), snapshotPrefix(id), tablePrefix(id)} {
+		for _, p := range []string{headKey(id), baseKey(id), summaryKey(id), entryPrefix(id), segmentPrefix(id), snapshotPrefix(id), tablePrefix(id), lineageKey} {
 			if from < end(p) && (to == "\x00" || to > p) {
 				return true
 			}

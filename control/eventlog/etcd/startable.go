@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
+	"go.uber.org/zap"
 )
 
 // errDiffers is etcd's error text when InitialCorruptCheck finds that this member's data differs from its peers' at the
@@ -24,7 +26,7 @@ const errDiffers = "found data inconsistency with peers"
 
 // refusals are the errors with which etcd refuses a data folder.
 var refusals = []error{
-	errDamaged, walpb.ErrCRCMismatch, wal.ErrMetadataConflict, wal.ErrFileNotFound, wal.ErrSnapshotMismatch,
+	ErrDamaged, walpb.ErrCRCMismatch, wal.ErrMetadataConflict, wal.ErrFileNotFound, wal.ErrSnapshotMismatch,
 	wal.ErrSnapshotNotFound, wal.ErrSliceOutOfRange, wal.ErrDecoderNotFound, io.ErrUnexpectedEOF,
 }
 
@@ -38,8 +40,40 @@ func (c Config) advise(err error) error {
 		return fmt.Errorf("%w: this node's copy of the log in %s is damaged; the other control nodes are unaffected: empty the directory, and this node will replicate the log from them (docs/runbooks/RotundaLogDamaged.md)",
 			err, c.DataDir)
 	}
+	if !errors.Is(err, ErrDamaged) {
+		err = fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
 	return fmt.Errorf("the only copy of the log, in %s, is damaged (%w): check the disk, and restore a backup with `rotunda restore` "+
 		"(docs/operate/upgrade-and-backup.md#restore)", c.DataDir, err)
+}
+
+// checkWAL returns an error if the store of a sole member has applied entries that its write-ahead log lacks, as in a copy of a running node's
+// files. etcd would skip that many new entries, and so never become ready.
+func checkWAL(dataDir string) error {
+	defer func() { _ = recover() }() // etcd reports a record that cannot be decoded
+	applied, _ := storeNumber(storePath(dataDir), "consistent_index") // checkStore has reported any damage
+	if applied == 0 {
+		return nil
+	}
+	dir := filepath.Join(dataDir, "etcd", "member", "wal")
+	if !wal.Exist(dir) {
+		return fmt.Errorf("%w: the write-ahead log is missing", ErrDamaged)
+	}
+	snapshots, err := wal.ValidSnapshotEntries(zap.NewNop(), dir)
+	if err != nil || len(snapshots) == 0 {
+		return nil // etcd repairs or reports it
+	}
+	from := snapshots[len(snapshots)-1]
+	w, err := wal.OpenForRead(zap.NewNop(), dir, from)
+	if err != nil {
+		return nil
+	}
+	defer w.Close()
+	_, _, entries, err := w.ReadAll()
+	if last := from.GetIndex() + uint64(len(entries)); err == nil && last < applied {
+		return fmt.Errorf("%w: the store is at entry %d, but the write-ahead log ends at %d, as in a copy of a running node's files", ErrDamaged, applied, last)
+	}
+	return nil
 }
 
 // describePanic describes a panic of etcd or bbolt for an operator. The text of a runtime error would suggest a bug in the node.
@@ -59,7 +93,7 @@ func checkStore(file string) (err error) {
 	if info, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err == nil && info.Size() == 0 {
-		return fmt.Errorf("%w: %s is empty", errDamaged, file)
+		return fmt.Errorf("%w: %s is empty", ErrDamaged, file)
 	}
 	done := make(chan struct{})
 	go func() { // a separate goroutine contains faults in the memory-mapped file
@@ -67,7 +101,7 @@ func checkStore(file string) (err error) {
 		debug.SetPanicOnFault(true)
 		defer func() {
 			if p := recover(); p != nil {
-				err = fmt.Errorf("%w: %s: %v", errDamaged, file, describePanic(p))
+				err = fmt.Errorf("%w: %s: %v", ErrDamaged, file, describePanic(p))
 			}
 		}()
 		if err = openStore(file, false, walkStore); err == nil {
@@ -84,11 +118,11 @@ func openStore(file string, freelist bool, look func(*bolt.Tx) error) error {
 	if errors.Is(err, fs.ErrPermission) { // a backup would not help
 		return err
 	} else if err != nil {
-		return fmt.Errorf("%w: %s: %v", errDamaged, file, err)
+		return fmt.Errorf("%w: %s: %v", ErrDamaged, file, err)
 	}
 	defer db.Close()
 	if err := db.View(look); err != nil {
-		return fmt.Errorf("%w: %s: %v", errDamaged, file, err)
+		return fmt.Errorf("%w: %s: %v", ErrDamaged, file, err)
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func TestTable(t *testing.T) {
 	var backup bytes.Buffer
 	check(l.Backup(ctx, &backup))
 	restored := open(t, Config{Name: "two", DataDir: t.TempDir()})
-	_, err = restored.Restore(ctx, bytes.NewReader(backup.Bytes()))
+	_, err = restored.Restore(ctx, imageOf(t, backup.Bytes()))
 	check(err)
 	if got, want := scan(restored.Table("_owner"), "", "", 9), "a/1=x a/3= b/1= "; got != want {
 		t.Errorf("restored %q, want %q", got, want)

@@ -62,7 +62,15 @@ func Separate(d Disks, sub string) bool {
 	if err != nil {
 		return false
 	}
-	return info.Mode()&fs.ModeSymlink != 0 || mountPoint(sub) || d.TryWrite(sub) != nil && d.TryWrite(filepath.Dir(sub)) == nil
+	return info.Mode()&fs.ModeSymlink != 0 || otherDevice(sub, filepath.Dir(sub)) || d.TryWrite(sub) != nil && d.TryWrite(filepath.Dir(sub)) == nil
+}
+
+// Shared reports whether two directories use the same storage. The volumes of one pool are different devices, but have the same free space.
+func Shared(d Disks, a, b string) bool {
+	const writtenMeanwhile = 4 << 20
+	freeA, totalA := d.Space(a)
+	freeB, totalB := d.Space(b)
+	return totalA == totalB && (!otherDevice(existing(a), existing(b)) || max(freeA-freeB, freeB-freeA) < writtenMeanwhile)
 }
 
 // Probe returns a probe that fails if dir is not writable, or if its disk is stalled, full or nearly full.

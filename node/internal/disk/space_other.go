@@ -5,4 +5,4 @@ package disk
 // Space implements Disks. The space is unknown on this system.
 func (System) Space(string) (free, total int64) { return 0, 0 }
 
-func mountPoint(string) bool { return false }
+func otherDevice(_, _ string) bool { return false }

@@ -2,10 +2,7 @@
 
 package disk
 
-import (
-	"path/filepath"
-	"syscall"
-)
+import "syscall"
 
 // Space implements Disks.
 func (System) Space(dir string) (free, total int64) {
@@ -16,8 +13,8 @@ func (System) Space(dir string) (free, total int64) {
 	return int64(fs.Bavail) * int64(fs.Bsize), int64(fs.Blocks) * int64(fs.Bsize)
 }
 
-// mountPoint reports whether dir is on another device than its parent.
-func mountPoint(dir string) bool {
-	var own, parent syscall.Stat_t
-	return syscall.Stat(dir, &own) == nil && syscall.Stat(filepath.Dir(dir), &parent) == nil && own.Dev != parent.Dev
+// otherDevice reports whether two directories are known to be on different devices.
+func otherDevice(a, b string) bool {
+	var x, y syscall.Stat_t
+	return syscall.Stat(a, &x) == nil && syscall.Stat(b, &y) == nil && x.Dev != y.Dev
 }

@@ -109,7 +109,7 @@ func (l etcdLog) backUp(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (l etcdLog) restore(w http.ResponseWriter, r *http.Request) error {
-	notes, err := l.Restore(r.Context(), http.MaxBytesReader(w, r.Body, restoreMax), l.audit.of(r))
+	notes, err := l.Restore(r.Context(), http.MaxBytesReader(w, r.Body, restoreMax), r.URL.Query().Has("rollback"), l.audit.of(r))
 	switch {
 	case err != nil:
 	case notes == "":

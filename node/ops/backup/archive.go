@@ -8,8 +8,8 @@
 //	file/N        the file About.Files[N], which is outside the data directory
 //	summary.json  the SHA-256 of the names and contents of all other entries, and what the backup lacks
 //
-// A partial backup has only the keys, the configuration and the log. Every core node keeps some on its own disk (Local), and a Schedule
-// writes one between its whole backups.
+// A partial backup has only the keys, the configuration and the log. Every core node keeps some on its own disk, and the schedule
+// writes one between its whole backups. A file's entry has its modification time, by which a restore finds its newest version.
 //
 // Nothing is restored from an archive before its summary has been checked. The types are not safe for concurrent use.
 package backup
@@ -17,7 +17,6 @@ package backup
 import (
 	"archive/tar"
 	"bufio"
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -25,8 +24,8 @@ import (
 	"fmt"
 	"hash"
 	"io"
-	"io/fs"
 	"strings"
+	"time"
 
 	"filippo.io/age"
 )
@@ -38,6 +37,8 @@ const (
 	filePrefix   = "file/"
 	aboutEntry   = "about.json"
 	summaryEntry = "summary.json"
+
+	recordingsDir = "recordings"
 )
 
 const (
@@ -129,12 +130,14 @@ func NewWriter(out io.Writer, about About, recipients []string) (*Writer, error)
 	return w, w.add(aboutEntry, text)
 }
 
-func (w *Writer) add(name string, data []byte) error {
-	addToSum(w.sum, name, data)
-	if err := w.tar.WriteHeader(&tar.Header{Name: name, Size: int64(len(data)), Mode: 0o600}); err != nil {
+func (w *Writer) add(name string, data []byte) error { return w.addFile(name, "", file{data: data}) }
+
+func (w *Writer) addFile(name, _ string, f file) error {
+	addToSum(w.sum, name, f.data)
+	if err := w.tar.WriteHeader(&tar.Header{Name: name, Size: int64(len(f.data)), Mode: 0o600, ModTime: f.modified.Truncate(time.Second)}); err != nil {
 		return err
 	}
-	_, err := w.tar.Write(data)
+	_, err := w.tar.Write(f.data)
 	return err
 }
 
@@ -166,15 +169,13 @@ func (w *Writer) Note(text string) { w.Summary.Notes = append(w.Summary.Notes, t
 
 // Stream returns a writer for content of unknown size. Flush it before adding anything else.
 func (w *Writer) Stream(name string) *bufio.Writer {
-	return bufio.NewWriterSize(pieces{w, name}, pieceSize)
+	return bufio.NewWriterSize(writerFunc(func(piece []byte) error { return w.add(name, piece) }), pieceSize)
 }
 
-type pieces struct {
-	w    *Writer
-	name string
-}
+// writerFunc is an io.Writer that writes everything or fails.
+type writerFunc func([]byte) error
 
-func (p pieces) Write(b []byte) (int, error) { return len(b), p.w.add(p.name, b) }
+func (f writerFunc) Write(b []byte) (int, error) { return len(b), f(b) }
 
 // Close ends the backup. It does not close the underlying writer.
 func (w *Writer) Close() error {
@@ -228,63 +229,47 @@ func decrypt(in io.Reader, keys string, trusted bool) (*bufio.Reader, error) {
 // NewReader reads the beginning of a backup that is not encrypted.
 func NewReader(in io.Reader) (*Reader, error) {
 	r := &Reader{tar: tar.NewReader(in), sum: sha256.New()}
-	name, data, err := r.next()
-	if err != nil || name != aboutEntry || json.Unmarshal(data, &r.About) != nil {
+	name, f, err := r.next()
+	if err != nil || name != aboutEntry || json.Unmarshal(f.data, &r.About) != nil {
 		return nil, errors.New("this is not a backup from `rotunda backup` or `rotunda log backup`; if it is compressed, decompress it first")
 	}
 	if r.About.Format != format && r.About.Format != partialFormat {
 		return nil, fmt.Errorf("the backup has format %d: restore it with version %s or later", r.About.Format, r.About.Version)
 	}
-	addToSum(r.sum, name, data)
+	addToSum(r.sum, name, f.data)
 	return r, nil
 }
 
-func (r *Reader) next() (name string, data []byte, err error) {
+func (r *Reader) next() (name string, f file, err error) {
 	h, err := r.tar.Next()
 	if err == nil && h.Size > entryMax {
 		err = errors.New("an entry is too large")
 	}
 	if err == nil {
-		data, err = io.ReadAll(r.tar)
+		f.data, err = io.ReadAll(r.tar)
 	}
 	if err != nil {
-		return "", nil, fmt.Errorf("%w: %v", ErrDamaged, err)
+		return "", f, fmt.Errorf("%w: %v", ErrDamaged, err)
 	}
-	return h.Name, data, nil
+	if f.modified = h.ModTime; h.ModTime.Unix() <= 0 {
+		f.modified = r.About.Taken.Truncate(time.Second)
+	}
+	return h.Name, f, nil
 }
 
-// log returns the generated CA, if the archive has one, and the backup of the control log, which has its own checksum.
-func (r *Reader) log() (ca []byte, log io.Reader, err error) {
-	name, data := "", []byte(nil)
-	for name != LogEntry {
-		if name, data, err = r.next(); err != nil {
-			return nil, nil, err
-		} else if name == DataPrefix+generatedCA {
-			ca = data
-		}
-	}
-	return ca, io.MultiReader(bytes.NewReader(data), &partReader{get: func(string) ([]byte, error) {
-		name, data, err := r.next()
-		if err == nil && name != LogEntry {
-			return nil, fs.ErrNotExist
-		}
-		return data, err
-	}}), nil
-}
-
-// Each calls visit with each entry. The entries are known to be intact only when Each returns no error.
-func (r *Reader) Each(visit func(name string, data []byte) error) (s Summary, err error) {
+// each calls visit with each entry. The entries are known to be intact only when it returns no error.
+func (r *Reader) each(visit func(name string, f file) error) (s Summary, err error) {
 	for {
-		name, data, err := r.next()
+		name, f, err := r.next()
 		switch {
 		case err != nil:
 			return s, err
 		case name != summaryEntry:
-			addToSum(r.sum, name, data)
-			if err := visit(name, data); err != nil {
+			addToSum(r.sum, name, f.data)
+			if err := visit(name, f); err != nil {
 				return s, err
 			}
-		case json.Unmarshal(data, &s) != nil || s.SHA256 != hex.EncodeToString(r.sum.Sum(nil)):
+		case json.Unmarshal(f.data, &s) != nil || s.SHA256 != hex.EncodeToString(r.sum.Sum(nil)):
 			return s, fmt.Errorf("%w: checksum mismatch", ErrDamaged)
 		case s.Error != "":
 			return s, errors.New(s.Error)

@@ -17,11 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"rotunda"
-	"rotunda/control"
-	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
-	"rotunda/control/eventlog/eventlogtest"
 	"rotunda/internal/network/memnet"
 	"rotunda/node/config"
 	"rotunda/node/ops/join"
@@ -37,7 +33,7 @@ func must[T any](v T, err error) T {
 
 func write(t *testing.T, path, text string) {
 	t.Helper()
-	must(0, writeFile(path, strings.NewReader(text), os.O_TRUNC))
+	must(0, writeFile(path, strings.NewReader(text)))
 }
 
 // sample returns the encrypted backup of a node with one file in its data directory and one outside, and its key.
@@ -51,7 +47,7 @@ func sample(t *testing.T, control ...config.ControlNode) (archive []byte, about 
 	var b bytes.Buffer
 	w := must(NewWriter(&b, about, []string{public + "  "}))
 	log, stream := must(etcd.Open(t.Context(), etcd.Config{Name: "a", DataDir: t.TempDir()})), w.Stream(LogEntry)
-	must(0, errors.Join(w.addFiles(about), log.Backup(t.Context(), stream), stream.Flush(), log.Close()))
+	must(0, errors.Join(eachFile(about, w.addFile), log.Backup(t.Context(), stream), stream.Flush(), log.Close()))
 	w.Omit("a recording")
 	must(0, errors.Join(w.Close(), os.RemoveAll(root)))
 	return b.Bytes(), about, key
@@ -65,9 +61,6 @@ func TestRestoreMovesAsideWhatIsInTheWay(t *testing.T) {
 	write(t, about.Files[0], "newer")
 	must(0, os.Symlink(elsewhere, filepath.Join(about.Data, "recordings")))
 	report := must(restore(t, Restore{Keys: " # a comment\n\t" + key + " \u00a0\r\n \n", Confirmed: true}, archive))
-	if !strings.Contains(strings.Join(report.Notes, " "), "repeat erasures") {
-		t.Errorf("the notes do not say what is undone: %q", report.Notes)
-	}
 	aside := must(filepath.Glob(filepath.Join(about.Data, asidePrefix+"*")))[0]
 	for path, want := range map[string]string{
 		filepath.Join(about.Data, "mesh", "ca.key"): "secret", about.Files[0]: "outside", filepath.Join(aside, "mesh", "ca.key"): "of a fresh node",
@@ -79,46 +72,6 @@ func TestRestoreMovesAsideWhatIsInTheWay(t *testing.T) {
 	}
 	if must(os.Readlink(filepath.Join(about.Data, "recordings"))) != elsewhere || !slices.Equal(report.Missing, []string{"a recording"}) {
 		t.Errorf("the link has moved, or the report is wrong: %+v", report)
-	}
-}
-
-// The log on the disk continues one room of the backup, and has another history for a second.
-func TestRestoreCarriesOverNewerEvents(t *testing.T) {
-	data, ctx := t.TempDir(), t.Context()
-	open := func(dir string) *etcd.Log {
-		return must(etcd.Open(ctx, etcd.Config{Name: "a", DataDir: filepath.Join(dir, "log")}))
-	}
-	var b bytes.Buffer
-	w := must(NewWriter(&b, About{Format: format, Node: "a", Data: data}, nil))
-	old, disk, stream := open(t.TempDir()), open(data), w.Stream(LogEntry)
-	want := map[rotunda.RoomID]eventlog.Position{"later": {}}
-	for _, id := range []rotunda.RoomID{"cut", "other", "_stream"} {
-		want[id] = eventlogtest.MustAppend(t, old, id, eventlog.Position{}, "created")
-	}
-	want["cut"] = eventlogtest.MustAppend(t, disk, "cut", eventlog.Position{}, "created", "cut")
-	eventlogtest.MustAppend(t, disk, "_stream", eventlog.Position{}, "created", "changed")
-	eventlogtest.MustAppend(t, disk, "other", eventlog.Position{}, "another", "history")
-	eventlogtest.MustAppend(t, disk, "later", eventlog.Position{}, "created")
-	put := func(l *etcd.Log, key string) {
-		must(0, l.Table(control.ArchiveStream).Update(ctx, eventlog.Update{Put: []eventlog.Row{{Key: key, Value: []byte("summary")}}}))
-	}
-	put(old, "published/ada/1/cut")
-	put(old, "room/other/")
-	put(disk, "room/cut/")
-	must(0, errors.Join(old.Backup(ctx, stream), stream.Flush(), w.Close(), old.Close(), disk.Close()))
-
-	notes := strings.Join(must(restore(t, Restore{Data: data}, b.Bytes())).Notes, " ")
-	wantError(t, errors.New(notes), "1 room were carried over", "1 room in the log on this disk were not", "repeat erasures, deletions, cuts")
-	restored := open(data)
-	defer restored.Close()
-	rows := must(restored.Table(control.ArchiveStream).Get(ctx, "published/ada/1/cut", "room/cut/", "room/other/"))
-	if rows[0].Version != 0 || rows[1].Version == 0 || rows[2].Version == 0 {
-		t.Errorf("the archive has %+v, want only the last two rows", rows)
-	}
-	for id, at := range want {
-		if got := must(restored.Head(ctx, id)); got != at {
-			t.Errorf("%s ends at %v, want %v", id, got, at)
-		}
 	}
 }
 
@@ -154,21 +107,21 @@ func FuzzReader(f *testing.F) {
 	f.Add(b.Bytes())
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if r, err := NewReader(bytes.NewReader(data)); err == nil {
-			if s, err := r.Each(func(string, []byte) error { return nil }); err == nil && len(s.SHA256) != 64 {
+			if s, err := r.each(func(string, file) error { return nil }); err == nil && len(s.SHA256) != 64 {
 				t.Errorf("accepted the summary %+v", s)
 			}
 		}
 	})
 }
 
-func restore(t *testing.T, r Restore, archive []byte) (Report, error) {
+func restore(t *testing.T, r Restore, archive []byte) (*Staged, error) {
 	s, err := r.Stage(t.Context(), bytes.NewReader(archive))
 	if err != nil {
-		return Report{}, err
+		return nil, err
 	}
 	defer s.Discard()
 	err = s.Install(t.Context())
-	return s.Report, err
+	return s, err
 }
 
 func wantError(t *testing.T, err error, parts ...string) {
@@ -225,6 +178,7 @@ func TestForeignPathsAndCommandsNeedConfirmation(t *testing.T) {
 		{archiveOf(About{Data: data, Files: []string{data + "/../other"}}, "file/0", ""), []string{"invalid path"}},
 		{archiveOf(About{Data: data, Files: []string{own}}), []string{"lacks"}},
 		{archiveOf(About{Data: data}, "data/mesh/settings.json", `{"values": {"captions.command": "[recognize]"}}`), []string{"recognize", "--yes"}},
+		{archiveOf(About{Data: data}, "data/../log", ""), []string{"invalid name"}},
 		{archiveOf(About{Data: data}, "../../other", ""), []string{"invalid name"}},
 		{archiveOf(About{Data: data}, "data/backups/x", ""), []string{"invalid name"}},
 	} {
@@ -273,7 +227,7 @@ func TestRestoreAtAnotherAddress(t *testing.T) {
 	about.Host, about.URL = "", "" // as in earlier versions
 	var b bytes.Buffer
 	w := must(NewWriter(&b, about, nil))
-	must(0, errors.Join(w.addFiles(about), w.add(LogEntry, emptyLog()), w.Close()))
+	must(0, errors.Join(eachFile(about, w.addFile), w.add(LogEntry, emptyLog()), w.Close()))
 	world.AddHost("old", netip.MustParseAddr("192.0.2.1"))
 	r := Restore{Data: data, Network: world.AddHost("a.example.org", netip.MustParseAddr("192.0.2.2"))}
 	_, err := restore(t, r, b.Bytes())

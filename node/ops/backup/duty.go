@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/config"
 )
@@ -53,7 +54,28 @@ type lease struct {
 }
 
 func leaseKey(cfg config.Config) string {
-	return fmt.Sprintf("lease/%x", sha256.Sum256([]byte(destination(cfg))))
+	to := absolute(cfg.Backup.To)
+	if cfg.Backup.To == config.BackupToBucket {
+		to = cfg.Recording.Store
+	}
+	return fmt.Sprintf("lease/%x", sha256.Sum256([]byte(to)))
+}
+
+// Holders returns the nodes whose disks may have the only complete scheduled backup: the current writer, and the earlier ones while it
+// reports a problem. table is that of Stream.
+func Holders(ctx context.Context, table eventlog.Table, cfg config.Config) ([]rotunda.NodeID, error) {
+	if cfg.Backup.To == "" || cfg.Backup.To == config.BackupToBucket {
+		return nil, nil
+	}
+	rows, err := table.Get(ctx, leaseKey(cfg))
+	if err != nil || rows[0].Version == 0 {
+		return nil, err
+	}
+	var l lease
+	if err := json.Unmarshal(rows[0].Value, &l); err != nil || l.Problem == "" {
+		return []rotunda.NodeID{l.Holder}, err
+	}
+	return l.Nodes, nil
 }
 
 // free reports whether a node may take the lease, given how long it has seen it unchanged and the time since its own last failure.
@@ -61,16 +83,14 @@ func (l lease) free(unchanged, sinceFailure time.Duration) bool {
 	return l.Holder == "" || unchanged >= leaseTime || l.Failed && sinceFailure >= retryAfter
 }
 
-// duty runs a Schedule with one version of the settings.
+// duty runs the schedule with one version of the settings.
 type duty struct {
-	Schedule
-	cfg   config.Config
-	nodes atomic.Pointer[[]rotunda.NodeID] // lease.Nodes; nil without Schedule.Duty
+	*Service
+	report func(problems []string)
+	cfg    config.Config
+	nodes  atomic.Pointer[[]rotunda.NodeID] // lease.Nodes; nil without Service.Duty
 
-	keysChanged time.Time // see Schedule.KeysChanged
-	updated     int64     // the version of the log in the last update; owned by the writer
-
-	// The rest is owned by run.
+	// The rest is owned by follow.
 	status  status
 	version int64     // of the lease
 	changed time.Time // when this node saw that version first
@@ -78,8 +98,8 @@ type duty struct {
 	pruned  time.Time // the last cutoff that this node has applied
 }
 
-// run follows the lease, runs the writer while this node holds it, and reports the status until ctx ends.
-func (d *duty) run(ctx context.Context) {
+// follow follows the lease, runs the writer while this node holds it, and reports the status until ctx ends.
+func (d *duty) follow(ctx context.Context) {
 	d.status.Since = time.Now().UTC()
 	updates, tick := make(chan status), time.NewTicker(renewEvery) // updates is never closed
 	defer tick.Stop()
@@ -89,7 +109,9 @@ func (d *duty) run(ctx context.Context) {
 		case holds && stopWriter == nil:
 			d.Logger.Info("this node writes the scheduled backups", "to", d.cfg.Backup.To)
 			initial := d.status
-			stopWriter = start(ctx, func(ctx context.Context) { d.writeBackups(ctx, initial, updates) })
+			stopWriter = start(ctx, func(ctx context.Context) {
+				d.run(ctx, d.destination(initial, func(s status) { wait.Send(ctx, updates, s) }))
+			})
 		case !holds && stopWriter != nil:
 			stopWriter()
 			stopWriter = nil
@@ -118,7 +140,7 @@ func (d *duty) publish() {
 	}
 	d.Metrics.BackupSucceeded.Set(last)
 	d.Metrics.BackupInterval.Set(d.cfg.Backup.Interval().Seconds())
-	d.Report(d.status.problems(time.Now(), d.cfg.Backup.Interval()))
+	d.report(d.status.problems(time.Now(), d.cfg.Backup.Interval()))
 }
 
 // renew reads the lease, renews or takes it if it may, and reports whether this node holds it. The holder continues while the log is

@@ -2,10 +2,14 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
+	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"rotunda/control/atomicfile"
 )
@@ -13,12 +17,33 @@ import (
 // files makes this package's changes to the disk durable.
 var files = new(atomicfile.Disk)
 
-// writeFile writes and syncs a private file, and creates its directories. mode is os.O_TRUNC or os.O_APPEND.
-func writeFile(path string, content io.Reader, mode int) error {
+// file is a version of a file.
+type file struct {
+	data     []byte
+	modified time.Time
+}
+
+// readFile treats anything but a regular file as missing.
+func readFile(path string) (file, error) {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() {
+		return file{}, cmp.Or(err, fmt.Errorf("%s is not a regular file: %w", path, fs.ErrNotExist))
+	}
+	data, err := os.ReadFile(path)
+	return file{data, info.ModTime()}, err
+}
+
+// write writes a private file with f's modification time.
+func (f file) write(path string) error {
+	return cmp.Or(writeFile(path, bytes.NewReader(f.data)), os.Chtimes(path, f.modified, f.modified))
+}
+
+// writeFile writes and syncs a private file, and creates its directories.
+func writeFile(path string, content io.Reader) error {
 	if err := files.MakeDir(filepath.Dir(path)); err != nil {
 		return err
 	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|mode, 0o600)
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
@@ -48,7 +73,7 @@ func move(from, to string) error {
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(writeFile(to, f, os.O_TRUNC), f.Close()); err != nil {
+		if err := errors.Join(writeFile(to, f), f.Close()); err != nil {
 			return err
 		}
 		return os.Remove(from)
@@ -65,13 +90,8 @@ func move(from, to string) error {
 	return err
 }
 
-// sameContent reports whether name is a regular file with the content of the file staged.
-func sameContent(staged, name string) bool {
-	want, err1 := os.ReadFile(staged)
-	info, err2 := os.Stat(name)
-	if err1 != nil || err2 != nil || !info.Mode().IsRegular() || info.Size() != int64(len(want)) {
-		return false
-	}
-	have, err := os.ReadFile(name)
-	return err == nil && bytes.Equal(want, have)
+// isAt reports whether path is a regular file with f's content.
+func (f file) isAt(path string) bool {
+	have, err := readFile(path)
+	return err == nil && f.data != nil && bytes.Equal(f.data, have.data)
 }

@@ -1,12 +1,14 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,21 +35,20 @@ func OpenFile(path string) (o Origin, err error) {
 	return o, err
 }
 
-// OpenLocal opens the local backup that a restore needs: that of a lost log if there is one, and otherwise the newest.
-func OpenLocal(ctx context.Context, data string) (Origin, error) {
-	dir := directory{path: filepath.Join(data, localDir)}
+// OpenLocal opens the newest local backup that can be read with the content of a key file, which may be empty.
+func OpenLocal(ctx context.Context, data, keys string) (Origin, error) {
+	dir := localOf(data)
 	all, err := dir.list(ctx)
 	if err != nil {
 		return Origin{}, fmt.Errorf("%w; run this command as root or as the node's user", err)
 	}
-	h := historyOf(all, func(stored) bool { return true })
-	if lost := h.of(lostLog); len(lost) > 0 {
-		h = lost[len(lost)-1:] // any later one is that of the empty log that followed it
+	for _, b := range historyOf(all, everything) {
+		_, unreadable := readStored(ctx, dir, b, keys, false)
+		if err = cmp.Or(err, unreadable); unreadable == nil {
+			return OpenFile(absolute(dir.pathOf(b)))
+		}
 	}
-	if len(h) == 0 {
-		return Origin{}, fmt.Errorf("%s has no backup: name a file or a bucket, or the node's data directory with --data", dir.path)
-	}
-	return OpenFile(dir.pathOf(h[0]))
+	return Origin{}, cmp.Or(err, fmt.Errorf("%s has no backup: name a file or a bucket, or the node's data directory with --data", dir.path))
 }
 
 // Choice selects among the backups in a bucket.
@@ -66,8 +67,10 @@ func OpenNewest(ctx context.Context, b *bucket.Bucket, c Choice) (Origin, error)
 	}
 	h := historyOf(all, func(s stored) bool { return (c.Node == "" || s.node == c.Node) && (!c.Complete || !s.incomplete) }).of(regular)
 	var nodes []string
-	for _, s := range h.latest() {
-		nodes = append(nodes, fmt.Sprintf("%q (%s)", s.node, s.at.Format(time.RFC3339)))
+	for i, s := range h {
+		if !slices.ContainsFunc(h[:i], func(later stored) bool { return later.node == s.node }) {
+			nodes = append(nodes, fmt.Sprintf("%q (%s)", s.node, s.at.Format(time.RFC3339)))
+		}
 	}
 	if len(nodes) > 1 && !c.AnyNode {
 		return Origin{}, fmt.Errorf("the bucket has backups of %s: choose with --node which of them this machine becomes", strings.Join(nodes, ", "))

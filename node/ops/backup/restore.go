@@ -1,22 +1,24 @@
 package backup
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
 
+	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/internal/english"
 	"rotunda/internal/network"
+	"rotunda/node/config"
 )
 
 const (
@@ -36,12 +38,14 @@ type Restore struct {
 	Host string // the node's new address or name; if empty, it keeps the old one
 	// StopsNode means that the caller stops this machine's node after Stage, and then calls Staged.CheckStopped. It requires Local.
 	StopsNode bool
-	// Confirmed accepts Report.Risks.
+	// Confirmed accepts Staged.Risks.
 	Confirmed bool
 	// LocalData is the data directory that a node on this machine would use. Like the directory of DefaultConfig, it needs no confirmation.
 	LocalData string
 	// NewLog restores the log although the backup's node shared it with other control nodes.
 	NewLog bool
+	// Rollback restores the backup as it is, and notes what that undoes.
+	Rollback bool
 	// Local describes the node that is configured on this machine. A backup of the log alone needs it.
 	Local func() (About, error)
 	// DefaultConfig is a file that the node would read if it existed. It is moved aside if the backup's node had no configuration file.
@@ -51,71 +55,48 @@ type Restore struct {
 	Origin Origin
 }
 
-// Report is the outcome of a restore.
-type Report struct {
-	About About
-	Summary
-	Recordings, Avatars int
-	Risks               []string // what needs the operator's confirmation, each as a verb phrase
-	Written             []string // the files outside the data directory
-}
-
-// Check verifies a backup by loading its log into a temporary directory. It changes nothing else, and contacts no other machine.
-func (r Restore) Check(ctx context.Context, in io.Reader) (Report, error) {
-	s, err := r.open(in)
-	if err != nil {
-		return Report{}, err
-	}
+// Check verifies a backup by loading its log into a temporary directory. It changes nothing else, and contacts no other machine. The result
+// only describes the backup.
+func (r Restore) Check(ctx context.Context, in io.Reader) (*Staged, error) {
+	s := &Staged{r: r}
 	defer s.Discard()
-	if err = s.inspect(); err == nil {
-		err = s.stageLog(ctx, true)
+	err := s.open(in, r.Keys, false)
+	if s.About.Data = cmp.Or(r.Data, s.About.Data); err == nil {
+		err = s.unpack(ctx, true)
 	}
-	return s.Report, err
-}
-
-// inspect unpacks the backup without its audio into a temporary directory.
-func (s *Staged) inspect() (err error) {
-	if s.dir, err = os.MkdirTemp("", "rotunda-check-"); err != nil {
-		return err
+	if err == nil {
+		err = s.loadLog(ctx)
 	}
-	return s.unpack(true)
+	return s, err
 }
 
 // Stage unpacks and checks the whole backup below the data directory. The machine's node may still be running.
 func (r Restore) Stage(ctx context.Context, in io.Reader) (*Staged, error) {
-	s, err := r.open(in)
-	if err == nil && s.archive == nil {
+	s := &Staged{r: r}
+	err := s.open(in, r.Keys, false)
+	if s.About.Data = cmp.Or(r.Data, s.About.Data); err == nil && s.archive == nil {
 		s.About, err = r.Local()
 	}
+	if err == nil {
+		err = s.prepare(ctx)
+	}
 	if err != nil {
-		return nil, err
-	}
-	if err := s.prepare(ctx); err != nil {
 		s.Discard()
-		return nil, err
 	}
-	return s, nil
+	return s, err
 }
 
-func (s *Staged) prepare(ctx context.Context) (err error) {
-	switch {
-	case s.archive == nil && s.r.Host != "":
+func (s *Staged) prepare(ctx context.Context) error {
+	if s.archive == nil && s.r.Host != "" {
 		return errors.New("--host: this backup has only the log, and no address to change")
-	case s.foreignData() && !s.r.Confirmed:
-		err = s.inspect() // to list all risks without writing to that directory
-	default:
-		s.dir = filepath.Join(s.About.Data, stagingDir)
-		if err = os.RemoveAll(s.dir); err == nil {
-			err = s.unpack(false)
-		}
 	}
-	if err != nil {
+	if err := s.unpack(ctx, s.foreignData() && !s.r.Confirmed); err != nil { // an inspection lists all risks without writing to that directory
 		return err
 	}
 	if len(s.Risks) > 0 && !s.r.Confirmed {
 		return fmt.Errorf("the restore would\n  %s\nIf you expect this and know who wrote the backup, repeat the command with --yes", strings.Join(s.Risks, "\n  "))
 	}
-	if !s.r.StopsNode || !s.runsHere(ctx) {
+	if !s.r.StopsNode || !s.mayBeLocal() || !s.nodeRuns(ctx) {
 		if err := s.checkConflicts(ctx, !s.r.StopsNode); err != nil {
 			return err
 		}
@@ -124,22 +105,32 @@ func (s *Staged) prepare(ctx context.Context) (err error) {
 	if err == nil && s.archive != nil {
 		err = cmp.Or(s.writeJSON(originFile, s.About), s.placeNode(ctx))
 	}
-	if err != nil {
-		return err
+	switch a := s.About; {
+	case err != nil:
+	case loadLog && a.Grow:
+		err = s.writeJSON(MembersFile, []config.ControlNode{a.Self})
+	case loadLog:
+	case s.r.Rollback:
+		err = errors.New("--rollback: the node gets its log from elsewhere; stop all control nodes and add --new-log, or use `rotunda log restore --rollback`")
+	case a.External || !a.Grow && !slices.ContainsFunc(a.Control, func(c config.ControlNode) bool { return c.ID == a.Node }):
+		err = move(s.path(LogEntry), s.path(DataPrefix, keptLog))
 	}
-	s.Notes = append(s.Notes, note)
-	return s.stageLog(ctx, loadLog)
+	s.Notes, s.loadsLog = append(s.Notes, note), loadLog
+	return err
 }
 
 // nodeRuns reports whether any node is running on this machine.
 func (s *Staged) nodeRuns(ctx context.Context) bool {
-	return etcd.InUse(filepath.Join(s.About.Data, "log")) || s.r.answers(ctx, s.About.Admin)
+	return etcd.InUse(logDir(s.About.Data)) || s.r.answers(ctx, s.About.Admin)
 }
 
-// runsHere reports whether the node that is running on this machine may be the original.
-func (s *Staged) runsHere(ctx context.Context) bool {
+// mayBeLocal reports whether the node that is configured on this machine may be the backup's.
+func (s *Staged) mayBeLocal() bool {
+	if s.r.Local == nil {
+		return true
+	}
 	local, err := s.r.Local()
-	return (err != nil || local.Node == s.About.Node) && s.nodeRuns(ctx)
+	return err != nil || local.Node == s.About.Node
 }
 
 // CheckStopped returns an error if a node is running on this machine, or the original is running anywhere.
@@ -170,14 +161,14 @@ func (r Restore) plan(ctx context.Context, a About) (loadLog bool, note string, 
 		return false, fmt.Sprintf("The log was not restored, because the node gets the current one from %s.", english.List(running)), nil
 	case a.External || len(others) == len(a.Control) && len(others) > 0 && !a.Grow:
 		return false, fmt.Sprintf("This node does not store the log. If that is lost too, run `rotunda log restore %s`; otherwise delete that file.",
-			filepath.Join(a.Data, keptLog)) + "\n" + undone, nil
+			filepath.Join(a.Data, keptLog)), nil
 	case len(others) > 0 && !r.NewLog:
 		return false, "", fmt.Errorf("cannot reach the other control nodes (%s), which may have newer data: start them, or use --new-log if they are lost",
 			english.List(others))
 	case len(others) > 0:
 		note = fmt.Sprintf("This node now has the only copy of the log. Empty the log directory of %s before you start them. ", english.List(others))
 	}
-	return true, note + "If the mesh has edges, restart them after this node has started.\n" + undone, nil
+	return true, note + "If the mesh has edges, restart them after this node has started.", nil
 }
 
 func (r Restore) answers(ctx context.Context, address string) bool {
@@ -195,39 +186,44 @@ func survivesRestore(name string) bool {
 	return name == stagingDir || name == "lost+found" || name == "backups" || name == localDir || strings.HasPrefix(name, asidePrefix)
 }
 
-// Install moves the staged files into place. It deletes nothing: what is in the way is moved aside. A backup of the log alone replaces
-// nothing else, and a partial one replaces only what it has.
-func (s *Staged) Install(ctx context.Context) error {
-	if err := s.carryOver(ctx); err != nil {
-		return err
+// Install merges the stopped node's log, and moves the staged files into place. It deletes nothing: what is in the way is moved aside. A whole
+// backup replaces all data of another node.
+func (s *Staged) Install(ctx context.Context) (err error) {
+	if s.loadsLog {
+		if err := s.stageLog(ctx); err != nil {
+			return err
+		}
 	}
-	if err := s.dropKeptKeys(); err != nil {
-		return err
-	}
-	a, staging, whole := s.About, s.dir, s.archive != nil && s.About.Format == format
+	a, staging, whole := s.About, s.dir, s.archive != nil && s.About.Format == format && (!s.sameNode || s.r.Rollback)
 	aside := filepath.Join(a.Data, asidePrefix+time.Now().UTC().Format("20060102T150405.000Z"))
-	entries, err := os.ReadDir(a.Data)
+	if !whole {
+		err = s.chooseRecordings(aside)
+	}
+	entries, unreadable := os.ReadDir(a.Data)
 	for _, e := range entries {
 		name := e.Name()
-		replaced := whole && !survivesRestore(name)
-		if _, staged := os.Lstat(filepath.Join(staging, DataPrefix, name)); err == nil && (replaced || name == "log" || staged == nil) {
+		_, unstaged := os.Lstat(filepath.Join(staging, DataPrefix, name))
+		if err == nil && (whole && !survivesRestore(name) || name == localDir && !s.sameMesh || name == "log" || unstaged == nil && name != recordingsDir) {
 			err = move(filepath.Join(a.Data, name), filepath.Join(aside, name))
 		}
 	}
-	if err == nil {
+	if err = cmp.Or(err, unreadable); err == nil {
 		err = move(filepath.Join(staging, DataPrefix), a.Data)
 	}
 	if err != nil {
 		return err
+	} else if s.loadsLog && !s.copies.Log.Seen.Covers(readSource(a.Data).Seen) {
+		s.Missing = append(s.Missing, "the changes in the newest local backup, which could not be read")
+		_ = os.Remove(filepath.Join(a.Data, localDir, sourceFile)) // otherwise the node refuses the log, and names the cause
 	}
 	if _, err := os.Stat(s.r.DefaultConfig); whole && a.ConfigFile == "" && err == nil {
 		if err := move(s.r.DefaultConfig, filepath.Join(aside, "files", s.r.DefaultConfig)); err != nil {
 			return err
 		}
 	}
-	for i, name := range a.Files {
-		if s.archive != nil && !s.keeps(name) {
-			s.restoreFile(filepath.Join(staging, filePrefix, strconv.Itoa(i)), name, aside)
+	for _, name := range slices.Sorted(maps.Keys(s.files)) {
+		if filepath.IsAbs(name) && !s.files[name].isAt(name) {
+			s.restoreFile(name, aside)
 		}
 	}
 	if _, err := os.Stat(aside); err == nil {
@@ -236,47 +232,41 @@ func (s *Staged) Install(ctx context.Context) error {
 	return nil
 }
 
-// keeps reports whether the restore leaves an existing key or configuration in place. A partial backup does if the machine is still the same
-// node of the same mesh, because the files on the disk are at least as new.
-func (s *Staged) keeps(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil && s.About.Format == partialFormat && s.r.Host == "" && s.sameCA
-}
-
-// dropKeptKeys removes from the staged files those that the restore keeps on the disk.
-func (s *Staged) dropKeptKeys() (err error) {
-	for _, name := range ownData {
-		if name != MembersFile && s.keeps(filepath.Join(s.About.Data, name)) { // the members belong to the log
-			err = errors.Join(err, os.RemoveAll(s.path(DataPrefix, name)))
-		}
+// stageLog creates the log that replaces the one on the disk.
+func (s *Staged) stageLog(ctx context.Context) error {
+	if s.gatherDisk(ctx); s.r.Rollback {
+		s.copies.Log.Seen = s.copies.Log.Seen.Join(readSource(s.About.Data).Seen)
+		s.Notes = append(s.Notes, s.copies.RollBack(ctx, s.log)...)
 	}
-	return err
+	s.Notes = append(s.Notes, s.copies.Notes()...)
+	err := s.loadLog(ctx)
+	if errors.Is(err, eventlog.ErrBroken) {
+		s.Missing, err = append(s.Missing, fmt.Sprintf("an intact copy of all streams, which `rotunda verify` lists: %v", err)), nil
+	}
+	return cmp.Or(err, ctx.Err())
 }
 
 // restoreFile puts a staged file at its original path. If that fails, as on a read-only mount, it keeps the file in the data directory.
-func (report *Report) restoreFile(staged, name, aside string) {
-	if sameContent(staged, name) {
-		return
-	}
-	want, err := os.ReadFile(staged)
+func (s *Staged) restoreFile(name, aside string) {
+	want, err := readFile(s.staged(name))
 	if info, missing := os.Lstat(name); err == nil && missing == nil && !info.IsDir() {
 		err = move(name, filepath.Join(aside, "files", name))
 	}
 	if err == nil {
-		err = errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), writeFile(name, bytes.NewReader(want), os.O_TRUNC))
+		err = errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), want.write(name))
 	}
 	if err == nil {
-		report.Written = append(report.Written, name)
+		s.Written = append(s.Written, name)
 		return
 	}
-	kept := filepath.Join(report.About.Data, "restored-files", name)
-	if move(staged, kept) == nil {
+	kept := filepath.Join(s.About.Data, "restored-files", name)
+	if move(s.staged(name), kept) == nil {
 		err = fmt.Errorf("%w; the file is in %s", err, kept)
 	}
-	report.Missing = append(report.Missing, fmt.Sprintf("%s: %v", name, err))
+	s.Missing = append(s.Missing, fmt.Sprintf("%s: %v", name, err))
 }
 
-// ImportAvatars passes each avatar that a restore has left in a data directory to keep, and then removes it.
+// ImportAvatars passes each avatar that a restore has left in a data directory to keep, and then removes them.
 func ImportAvatars(data string, keep func(picture []byte) error) error {
 	dir := filepath.Join(data, avatarsDir)
 	entries, err := os.ReadDir(dir)
@@ -288,12 +278,9 @@ func ImportAvatars(data string, keep func(picture []byte) error) error {
 		if err == nil {
 			err = keep(picture)
 		}
-		if err == nil {
-			err = os.Remove(filepath.Join(dir, e.Name()))
-		}
 		if err != nil {
 			return err
 		}
 	}
-	return errors.Join(err, os.Remove(dir))
+	return errors.Join(err, os.RemoveAll(dir))
 }

@@ -21,9 +21,9 @@ type kind string
 
 const (
 	regular kind = ""
-	// update is a partial backup that a Schedule writes between its whole ones. A restore takes the newer events from it.
+	// update is a partial backup that the schedule writes between its whole ones.
 	update kind = ".update"
-	// beforeUpgrade is the last local backup of an earlier build, and lostLog is the last one of a log that an empty one has replaced.
+	// beforeUpgrade is the last local backup of an earlier build, and lostLog is the last one with writes that the log has lost.
 	beforeUpgrade kind = ".before-upgrade" + nameSuffix
 	lostLog       kind = ".lost-log" + nameSuffix
 )
@@ -68,16 +68,18 @@ func historyOf(all []stored, include func(stored) bool) history {
 	return h
 }
 
+func everything(stored) bool { return true }
+
+// newest returns the zero value if h is empty.
+func (h history) newest() stored { return cmp.Or(h...) }
+
 func (h history) has(b stored) bool {
 	return slices.ContainsFunc(h, func(other stored) bool { return other.name() == b.name() })
 }
 
 // lastComplete returns the newest complete backup, or the zero value.
 func (h history) lastComplete() stored {
-	if i := slices.IndexFunc(h, func(b stored) bool { return !b.incomplete }); i >= 0 {
-		return h[i]
-	}
-	return stored{}
+	return historyOf(h, func(b stored) bool { return !b.incomplete }).newest()
 }
 
 // due returns when the next backup is due. An incomplete one is repeated once, because a node may only have been restarting.

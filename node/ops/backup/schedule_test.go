@@ -29,7 +29,7 @@ import (
 
 // testNode runs hourly backups, of which it keeps two.
 type testNode struct {
-	Schedule
+	*Service
 	t                      *testing.T
 	cfg                    config.Config
 	failing, lacking, full atomic.Bool
@@ -42,16 +42,20 @@ func newTestNode(t *testing.T, id rotunda.NodeID, to string, table eventlog.Tabl
 	_, public, err := NewKey()
 	must(0, err)
 	n := &testNode{t: t, cfg: config.Config{ID: id, Data: t.TempDir(), Backup: config.Backup{To: to, Recipients: []string{public}, Every: "1h", Keep: 2}}}
-	n.Schedule = Schedule{
+	n.Service = &Service{
 		Config: func() config.Config { return n.cfg }, Describe: func() About { return Describe(n.cfg, "", "test", time.Now()) }, Data: n.data,
 		Duty: table, Disks: n, Metrics: metrics.New("", ""), Logger: slog.New(slog.DiscardHandler),
-		Report: func(problems []string) {
-			n.mu.Lock()
-			defer n.mu.Unlock()
-			n.problems = strings.Join(problems, "; ")
-		},
+		KeysChanged: func() time.Time { return time.Time{} },
 	}
 	return n
+}
+
+func (n *testNode) Run(ctx context.Context) {
+	n.RunScheduled(ctx, func(problems []string) {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.problems = strings.Join(problems, "; ")
+	})
 }
 
 func (n *testNode) data(_ context.Context, w *Writer) error {
@@ -161,7 +165,7 @@ func TestFormerWriterKeepsItsBackupsUntilTheyAreReplaced(t *testing.T) {
 		a := newTestNode(t, "a", t.TempDir(), nil)
 		write(t, filepath.Join(a.cfg.Backup.To, stored{node: "a", at: time.Now()}.name()), "")
 		complete, incomplete := stored{node: "b", at: time.Now().Add(time.Hour)}, stored{node: "b", at: time.Now().Add(2 * time.Hour), incomplete: true}
-		d := duty{Schedule: a.Schedule, cfg: a.cfg}
+		d := duty{Service: a.Service, cfg: a.cfg}
 		for _, h := range []history{{complete}, {incomplete, incomplete}, {incomplete, complete}} {
 			a.want("", "a_0000")
 			d.status.Cutoff = h.cutoff(2)
@@ -218,9 +222,9 @@ func TestBucket(t *testing.T) {
 	uploading := bucketPrefix + stored{node: "a", at: time.Now()}.name() + "/" + partName(1)
 	must(0, b.Put(t.Context(), uploading, []byte("part")))
 	n.Members = func() []rotunda.Member { return []rotunda.Member{{ID: "b", State: rotunda.Dead}} }
-	d := duty{Schedule: n.Schedule, cfg: n.cfg}
+	d := duty{Service: n.Service, cfg: n.cfg}
 	d.renew(t.Context(), false)
-	must(d.step(t.Context(), &d.status, func() {}))
+	must(0, d.visit(t.Context(), d.destination(d.status, nil)).err)
 	must(b.Get(t.Context(), uploading))
 	if left := must(inBucket{b}.list(t.Context())); len(left) != 3 || left[0].name() != names[2] || left[1].node != "b" || left[2].node != "c" {
 		t.Errorf("the bucket has %v", left)

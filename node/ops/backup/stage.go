@@ -1,20 +1,17 @@
 package backup
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
+	"time"
 
 	"rotunda/control/eventlog/etcd"
 	"rotunda/node/config"
@@ -23,13 +20,17 @@ import (
 
 // Staged is a backup that has been unpacked and checked, but not installed. Call Discard when it is no longer needed.
 type Staged struct {
-	Report
-	r       Restore
-	plain   *bufio.Reader
-	archive *Reader  // nil for a backup of the log alone
-	dir     string   // holds the entries under their names
-	sameCA  bool     // the backup's generated CA, if it has one, is that of the data directory
-	configs []string // the entries that a node could read as its configuration
+	contents
+	Recordings, Avatars int
+	Risks               []string // what needs the operator's confirmation, each as a verb phrase
+	Written             []string // the files outside the data directory
+
+	r      Restore
+	dir    string // holds the entries under their names
+	copies Copies
+	// sameMesh and sameNode mean that this machine has data of the backup's mesh, and of its node.
+	sameMesh, sameNode bool
+	loadsLog           bool // otherwise the node gets its log from elsewhere
 }
 
 // Discard deletes what has not been installed.
@@ -37,76 +38,60 @@ func (s *Staged) Discard() { _ = os.RemoveAll(s.dir) } // the next restore tries
 
 func (s *Staged) path(name ...string) string { return filepath.Join(s.dir, filepath.Join(name...)) }
 
+// staged returns the place of one of s.files.
+func (s *Staged) staged(name string) string {
+	if filepath.IsAbs(name) {
+		return s.path(filePrefix, name)
+	}
+	return s.path(name)
+}
+
 func (s *Staged) note(format string, args ...any) {
 	s.Notes = append(s.Notes, fmt.Sprintf(format, args...))
 }
 
-// open reads the beginning of a backup.
-func (r Restore) open(in io.Reader) (s *Staged, err error) {
-	s = &Staged{r: r, sameCA: true}
-	if s.plain, err = decrypt(in, r.Keys, false); err != nil {
-		return nil, err
+// unpack verifies the backup, merges the other copies, writes the result to s.dir, and lists the risks. With inspect, it uses a temporary
+// directory and no other copies, and only counts the recordings.
+func (s *Staged) unpack(ctx context.Context, inspect bool) (err error) {
+	if s.dir = filepath.Join(s.About.Data, stagingDir); inspect {
+		s.dir, err = os.MkdirTemp("", "rotunda-check-")
+	} else {
+		err = cmp.Or(os.RemoveAll(s.dir), files.MakeDir(s.path(DataPrefix)))
 	}
-	if start, err := s.plain.Peek(64); err != nil && err != io.EOF {
-		return nil, fmt.Errorf("%w: %v", ErrDamaged, err)
-	} else if etcd.IsBackup(start) {
-		return s, nil
-	}
-	if s.archive, err = NewReader(s.plain); err != nil {
-		return nil, err
-	}
-	s.About = s.archive.About
-	if err := s.About.Node.Valid(); err != nil {
-		return nil, fmt.Errorf("%w: %v", ErrDamaged, err)
-	}
-	for _, name := range append([]string{s.About.Data}, s.About.Files...) {
-		if !filepath.IsAbs(name) || filepath.Clean(name) != name {
-			return nil, fmt.Errorf("%w: invalid path %.80q", ErrDamaged, name)
-		}
-	}
-	s.About.Data = cmp.Or(r.Data, s.About.Data)
-	return s, nil
-}
-
-// unpack writes the entries to s.dir, and verifies the checksum. With skipAudio, it only counts the recordings.
-func (s *Staged) unpack(skipAudio bool) (err error) {
-	if err := files.MakeDir(s.path(DataPrefix)); err != nil {
+	if err != nil {
 		return err
+	}
+	raw, err := os.OpenFile(s.path(LogEntry), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	recordings := map[string]bool{}
+	err = s.read(raw, func(entry string, f file) error { // avatars and recordings may arrive concurrently
+		if parts := strings.Split(entry, "/"); parts[1] == avatarsDir {
+			s.Avatars++
+		} else if recordings[parts[min(2, len(parts)-1)]] = true; inspect {
+			return nil
+		}
+		return f.write(s.path(entry))
+	})
+	if err = cmp.Or(err, files.Sync(raw), raw.Close()); err != nil {
+		return err
+	}
+	name := filepath.Base(cmp.Or(strings.TrimPrefix(s.r.Origin.Name, "-"), "the backup"))
+	if s.Recordings, s.copies = len(recordings), (Copies{Log: s.log, keys: s.r.Keys, names: []string{name}}); !inspect {
+		s.gather(ctx)
+	}
+	for name, f := range s.files {
+		if s.r.Rollback { // the version that is restored becomes the newest
+			f.modified = time.Now()
+		}
+		err = cmp.Or(err, f.write(s.staged(name)))
 	}
 	if s.archive == nil {
 		s.note("This backup has only the log and the avatars. It does not replace the keys, configuration and recordings on this machine.")
-		return writeFile(s.path(LogEntry), s.plain, os.O_TRUNC)
+		return ctx.Err()
 	}
-	recordings := map[string]bool{}
-	s.Summary, err = s.archive.Each(func(name string, data []byte) error {
-		if !validEntry(name) {
-			return fmt.Errorf("%w: invalid name %.80q", ErrDamaged, name)
-		}
-		if name == LogEntry {
-			return writeFile(s.path(name), bytes.NewReader(data), os.O_APPEND)
-		}
-		if isYAML(name) {
-			s.configs = append(s.configs, name)
-		} else if rest, ok := strings.CutPrefix(name, DataPrefix+"recordings/"); ok {
-			room, _, _ := strings.Cut(rest, "/")
-			if recordings[room] = true; skipAudio {
-				return nil
-			}
-		}
-		return writeFile(s.path(name), bytes.NewReader(data), os.O_TRUNC)
-	})
-	if s.Recordings = len(recordings); err != nil {
-		return err
-	}
-	s.sameCA = !Generated(s.path(DataPrefix)) || sameContent(s.path(DataPrefix, generatedCA), filepath.Join(s.About.Data, generatedCA))
-	return s.review()
-}
-
-// validEntry reports whether a name stays in the staging directory, and outside the directories that the restore manages itself.
-func validEntry(name string) bool {
-	inData, ok := strings.CutPrefix(name, DataPrefix)
-	top, _, _ := strings.Cut(inData, "/")
-	return filepath.IsLocal(name) && path.Clean(name) == name && (!ok || top != "log" && !survivesRestore(top))
+	return cmp.Or(err, ctx.Err(), s.review())
 }
 
 func isYAML(name string) bool { return path.Ext(name) == ".yaml" || path.Ext(name) == ".yml" }
@@ -122,31 +107,38 @@ func (s *Staged) foreignData() bool {
 	return s.archive != nil && s.r.Data == "" && s.About.Data != s.r.LocalData
 }
 
-// review lists the risks of the unpacked backup. Anyone who has the public key can write a backup, so encryption does not prove its origin.
+// review lists the risks of the staged files. Anyone who has the public key can write a backup, so encryption does not prove its origin.
 func (s *Staged) review() error {
 	risk := func(format string, arg any) {
 		if text := fmt.Sprintf(format, arg); !slices.Contains(s.Risks, text) {
 			s.Risks = append(s.Risks, text)
 		}
 	}
+	checkCommand := func(file string, values map[string]string) {
+		if cfg, _ := config.Load(file, nil, values); len(cfg.Captions.Command) > 0 { // the files that it names are not in place
+			risk("let the node run the command %q (captions.command)", cfg.Captions.Command)
+		}
+	}
 	if s.foreignData() {
 		risk("replace the contents of the directory %q", s.About.Data)
 	}
-	for i, name := range s.About.Files {
-		entry := filePrefix + strconv.Itoa(i)
-		if _, err := os.Stat(s.path(entry)); err != nil {
-			return fmt.Errorf("%w: it lacks %.80q", ErrDamaged, name)
-		}
-		if name == s.About.ConfigFile || isYAML(name) {
-			s.configs = append(s.configs, entry)
-		}
-		ours := within(s.About.Data, name) || within(filepath.Dir(s.r.DefaultConfig), name)
-		if !ours && !sameContent(s.path(entry), name) && !s.keeps(name) {
+	if i := slices.IndexFunc(s.About.Files, func(name string) bool { return s.files[name].data == nil }); i >= 0 {
+		return fmt.Errorf("%w: it lacks %.80q", ErrDamaged, s.About.Files[i])
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.files)) {
+		if filepath.IsAbs(name) && !within(s.About.Data, name) && !within(filepath.Dir(s.r.DefaultConfig), name) && !s.files[name].isAt(name) {
 			risk("write the file %q", name)
 		}
+		if name == s.About.ConfigFile || isYAML(name) {
+			checkCommand(s.staged(name), nil)
+		}
 	}
-	for _, command := range s.commands() {
-		risk("let the node run the command %q (captions.command)", command)
+	for _, name := range []string{"settings.json", "local.json"} { // a node generates its configuration from these
+		var settings struct{ Values, Working, Base map[string]string }
+		_ = json.Unmarshal(s.files[path.Join(DataPrefix, join.Dir, name)].data, &settings) // the node cannot use an invalid file either
+		checkCommand("", settings.Values)
+		checkCommand("", settings.Working)
+		checkCommand("", settings.Base)
 	}
 	if s.About.URL == "" { // earlier versions did not record the addresses
 		base := ""
@@ -159,79 +151,25 @@ func (s *Staged) review() error {
 	return nil
 }
 
-// commands returns the commands in the staged configuration files, and in the stored settings from which a node generates its own.
-func (s *Staged) commands() (all [][]string) {
-	add := func(file string, values map[string]string) {
-		if cfg, _ := config.Load(file, nil, values); len(cfg.Captions.Command) > 0 { // the files that it names are not in place
-			all = append(all, cfg.Captions.Command)
-		}
-	}
-	for _, entry := range s.configs {
-		add(s.path(entry), nil)
-	}
-	for _, name := range []string{"settings.json", "local.json"} {
-		var settings struct{ Values, Working, Base map[string]string }
-		text, _ := os.ReadFile(s.path(DataPrefix, join.Dir, name))
-		_ = json.Unmarshal(text, &settings) // the node cannot use a missing or invalid file either
-		add("", settings.Values)
-		add("", settings.Working)
-		add("", settings.Base)
-	}
-	return all
-}
-
 // configFile returns the staged copy of the operator's configuration file, or "".
 func (s *Staged) configFile() string {
-	if i := slices.Index(s.About.Files, s.About.ConfigFile); i >= 0 {
-		return s.path(filePrefix, strconv.Itoa(i))
+	if _, ok := s.files[s.About.ConfigFile]; ok {
+		return s.staged(s.About.ConfigFile)
 	}
 	return ""
 }
 
 func (s *Staged) writeJSON(name string, v any) error {
-	text, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	return writeFile(s.path(DataPrefix, name), bytes.NewReader(text), os.O_TRUNC)
+	text, _ := json.Marshal(v) // it has only strings, numbers and a time
+	return file{data: text}.write(s.path(DataPrefix, name))
 }
 
-// stageLog turns the staged backup of the log into the files of the data directory.
-func (s *Staged) stageLog(ctx context.Context, load bool) error {
-	a := s.About
-	file, err := os.Open(s.path(LogEntry))
-	if err != nil {
-		return fmt.Errorf("%w: it has no log", ErrDamaged)
-	}
-	defer file.Close()
-	err = etcd.ReadFiles(file, func(_ string, content []byte) error {
-		s.Avatars++
-		return writeFile(s.path(DataPrefix, avatarsDir, strconv.Itoa(s.Avatars)), bytes.NewReader(content), os.O_TRUNC)
-	})
+// loadLog creates the staged log from the copies.
+func (s *Staged) loadLog(ctx context.Context) error {
+	log, err := etcd.Open(ctx, etcd.Config{Name: cmp.Or(string(s.About.Node), "check"), DataDir: logDir(s.path(DataPrefix))})
 	if err != nil {
 		return err
 	}
-	if !load && (a.External || !a.Grow && !slices.ContainsFunc(a.Control, func(c config.ControlNode) bool { return c.ID == a.Node })) {
-		return files.Move(file.Name(), s.path(DataPrefix, keptLog))
-	} else if !load {
-		return nil
-	}
-	if a.Grow {
-		if err := s.writeJSON(MembersFile, []config.ControlNode{a.Self}); err != nil {
-			return err
-		}
-	}
-	return s.loadLog(ctx, file, s.path(DataPrefix, "log"))
-}
-
-// loadLog creates a log with the content of a backup in dir.
-func (s *Staged) loadLog(ctx context.Context, backup io.ReadSeeker, dir string) error {
-	log, err := etcd.Open(ctx, etcd.Config{Name: cmp.Or(string(s.About.Node), "check"), DataDir: dir})
-	if err != nil {
-		return err
-	}
-	if _, err = backup.Seek(0, io.SeekStart); err == nil {
-		_, err = log.Restore(ctx, backup)
-	}
-	return errors.Join(err, log.Close())
+	_, err = log.Restore(ctx, s.copies.Log)
+	return cmp.Or(log.Close(), err)
 }

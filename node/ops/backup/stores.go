@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"rotunda/node/bucket"
 )
@@ -26,6 +27,7 @@ type store interface {
 	open(ctx context.Context, b stored) (io.ReadCloser, error)
 	// prune deletes the backups, finished or not, for which doomed returns true.
 	prune(ctx context.Context, doomed func(stored) bool) error
+	close()
 }
 
 // directory stores each backup as a file.
@@ -42,25 +44,18 @@ func (d directory) put(_ context.Context, name string, write func(io.Writer) (bo
 	}
 	path := filepath.Join(d.path, name)
 	return writeAndRename(path+partialSuffix, func(out io.Writer) (string, error) {
-		incomplete, err := write(guardedWriter{out, d.checkSpace})
+		incomplete, err := write(writerFunc(func(b []byte) error {
+			err := d.checkSpace(int64(len(b)))
+			if err == nil {
+				_, err = out.Write(b)
+			}
+			return err
+		}))
 		if incomplete {
 			return strings.TrimSuffix(path, nameSuffix) + incompleteSuffix, err
 		}
 		return path, err
 	})
-}
-
-// guardedWriter checks the free space before each write.
-type guardedWriter struct {
-	out        io.Writer
-	checkSpace func(size int64) error
-}
-
-func (w guardedWriter) Write(b []byte) (int, error) {
-	if err := w.checkSpace(int64(len(b))); err != nil {
-		return 0, err
-	}
-	return w.out.Write(b)
 }
 
 // WriteFile creates a private file with all that write writes. An error or a crash never leaves a partial file of that name.
@@ -102,6 +97,24 @@ func (d directory) pathOf(b stored) string {
 	return filepath.Join(d.path, b.name())
 }
 
+// stat returns the size of a backup, and when it was written or renamed. If the file cannot be examined, it counts as new and empty.
+func (d directory) stat(b stored) (size int64, modified time.Time) {
+	if info, err := os.Stat(d.pathOf(b)); err == nil {
+		return info.Size(), info.ModTime()
+	}
+	return 0, time.Now()
+}
+
+// rename changes the kind of a backup, and its modification time.
+func (d directory) rename(b stored, to kind) (stored, error) {
+	from := d.pathOf(b)
+	b.kind = to
+	return b, cmp.Or(os.Chtimes(from, time.Now(), time.Now()), files.Move(from, d.pathOf(b)))
+}
+
+func (directory) close()  {}
+func (b inBucket) close() { b.Close() }
+
 func (d directory) open(_ context.Context, b stored) (io.ReadCloser, error) {
 	return os.Open(d.pathOf(b))
 }
@@ -126,38 +139,17 @@ const (
 )
 
 func (b inBucket) put(ctx context.Context, name string, write func(io.Writer) (bool, error)) error {
-	p := &parts{put: func(part string, data []byte) error { return b.Put(ctx, bucketPrefix+name+"/"+part, data) }}
-	incomplete, err := write(p)
-	if err := cmp.Or(err, p.flush()); err != nil {
+	count := 0
+	put := func(part string, data []byte) error { return b.Put(ctx, bucketPrefix+name+"/"+part, data) }
+	parts := bufio.NewWriterSize(writerFunc(func(data []byte) error { count++; return put(partName(count), bytes.Clone(data)) }), partSize)
+	incomplete, err := write(parts)
+	if err == nil {
+		err = parts.Flush()
+	}
+	if err != nil {
 		return errors.Join(err, b.prune(ctx, func(s stored) bool { return s.name() == name }))
 	}
-	if incomplete {
-		return p.put(incompleteName, fmt.Appendln(nil, p.count))
-	}
-	return p.put(completeName, fmt.Appendln(nil, p.count))
-}
-
-// parts cuts a stream into objects.
-type parts struct {
-	put    func(name string, data []byte) error
-	buffer []byte
-	count  int
-}
-
-func (p *parts) Write(b []byte) (int, error) {
-	if p.buffer = append(p.buffer, b...); len(p.buffer) < partSize {
-		return len(b), nil
-	}
-	return len(b), p.flush()
-}
-
-func (p *parts) flush() error {
-	if len(p.buffer) == 0 {
-		return nil
-	}
-	data := p.buffer
-	p.buffer, p.count = nil, p.count+1
-	return p.put(partName(p.count), data)
+	return put(map[bool]string{true: incompleteName, false: completeName}[incomplete], fmt.Appendln(nil, count))
 }
 
 func partName(n int) string { return fmt.Sprintf("%06d", n) }

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/node/config"
 	"rotunda/node/ops/join"
@@ -25,7 +27,7 @@ const MembersFile = "log-members.json"
 // ownData lists what a backup takes from the data directory as it is. The rest is the log, recordings, or can be recreated.
 var ownData = []string{join.Dir, "acme", renewedCert, MembersFile}
 
-const renewedCert, generatedCA = "renewed.crt", join.Dir + "/" + config.AutoscaledCA
+const renewedCert, generatedCA, generatedKey = "renewed.crt", join.Dir + "/" + config.AutoscaledCA, join.Dir + "/" + config.AutoscaledKey
 
 // Generated reports whether a data directory belongs to a node that was started with --domain or an invitation.
 func Generated(data string) bool {
@@ -39,6 +41,7 @@ type About struct {
 	Version string         `json:"version"`
 	Node    rotunda.NodeID `json:"node"`
 	Taken   time.Time      `json:"taken"`
+	Mesh    string         `json:"mesh,omitempty"` // the SHA-256 of tls.ca
 
 	Data       string   `json:"data"`             // the data directory
 	ConfigFile string   `json:"config,omitempty"` // the operator's configuration file
@@ -61,6 +64,9 @@ func Describe(cfg config.Config, configFile, version string, now time.Time) Abou
 		Recipients: cfg.Backup.Recipients, Self: cfg.AsControlNode(), Control: cfg.Log.Control, Grow: cfg.Log.Grow, External: len(cfg.Log.Endpoints) > 0,
 		Host: cfg.Host, URL: cfg.HTTP.URL,
 	}
+	if ca, err := os.ReadFile(cfg.TLS.CA); err == nil {
+		a.Mesh = fmt.Sprintf("%x", sha256.Sum256(ca))
+	}
 	for _, name := range append([]string{configFile}, cfg.Files()...) {
 		if name = absolute(name); name != "" && !within(filepath.Join(a.Data, join.Dir), name) {
 			a.Files = append(a.Files, name)
@@ -76,64 +82,39 @@ func absolute(path string) string {
 	return path
 }
 
-// addFiles adds the node's keys and configuration from this machine's disk.
-func (w *Writer) addFiles(a About) error {
-	if _, err := os.Stat(a.Data); err != nil {
-		return err
-	}
-	root := os.DirFS(a.Data)
-	for _, name := range ownData {
-		err := fs.WalkDir(root, name, func(path string, _ fs.DirEntry, err error) error {
-			var data []byte
-			if info, unknown := fs.Stat(root, path); err == nil && unknown == nil && !info.Mode().IsRegular() {
-				return nil
-			} else if err == nil {
-				data, err = fs.ReadFile(root, path)
-			}
-			if errors.Is(err, fs.ErrNotExist) { // it is optional, or was a temporary file
-				return nil
-			} else if err != nil {
-				return err
-			}
-			return w.Add(path, data)
-		})
-		if err != nil {
-			return err
+// eachFile calls visit with each of a node's keys and configuration files on this disk, also after an error. name is its key in contents.files.
+func eachFile(a About, visit func(entry, name string, f file) error) error {
+	_, failure := os.Stat(a.Data)
+	read := func(entry, name, path string) {
+		f, err := readFile(path)
+		if err == nil {
+			err = visit(entry, name, f)
 		}
+		if name == path || !errors.Is(err, fs.ErrNotExist) { // those in the data directory are optional
+			failure = cmp.Or(failure, err)
+		}
+	}
+	for _, name := range ownData {
+		err := fs.WalkDir(os.DirFS(a.Data), name, func(path string, _ fs.DirEntry, err error) error {
+			if read(DataPrefix+path, DataPrefix+path, filepath.Join(a.Data, path)); errors.Is(err, fs.ErrNotExist) {
+				return nil
+			}
+			return err
+		})
+		failure = cmp.Or(failure, err)
 	}
 	for i, name := range a.Files {
-		data, err := os.ReadFile(name)
-		if err == nil {
-			err = w.add(filePrefix+strconv.Itoa(i), data)
-		}
-		if err != nil {
-			return err
-		}
+		read(filePrefix+strconv.Itoa(i), name, name)
 	}
-	return nil
+	return failure
 }
 
 // Log is the control log, as partial backups use it.
 type Log interface {
 	ID() string
-	Version(context.Context) (int64, error)
-	Restored(context.Context) (bool, error)
+	Version(ctx context.Context, except rotunda.RoomID) (int64, error)
+	Seen(context.Context) (eventlog.Clock, error)
 	Backup(context.Context, io.Writer, ...etcd.Files) error
-}
-
-// writePartial writes a partial backup.
-func writePartial(ctx context.Context, out io.Writer, about About, log Log) error {
-	about.Format = partialFormat
-	w, err := NewWriter(out, about, about.Recipients)
-	if err != nil {
-		return err
-	}
-	if err := w.addFiles(about); err != nil {
-		return err
-	}
-	w.Note("This backup has the keys, the settings and the log. It has no recordings or avatars, and a restore leaves those on the disk in place.")
-	stream := w.Stream(LogEntry)
-	return cmp.Or(log.Backup(ctx, stream), stream.Flush(), w.Close(), ctx.Err())
 }
 
 // Complete copies the archive from a node's admin port to out, and adds the node's files. It encrypts the backup to the node's
@@ -148,10 +129,10 @@ func Complete(out io.Writer, fromNode io.Reader, more []string) (s Summary, encr
 	if err != nil {
 		return s, false, err
 	}
-	if err := w.addFiles(r.About); err != nil {
+	if err := eachFile(r.About, w.addFile); err != nil {
 		return s, false, fmt.Errorf("cannot read the node's keys; run this command on its machine, as root or as its user: %w", err)
 	}
-	if w.Summary, err = r.Each(w.add); err != nil {
+	if w.Summary, err = r.each(func(entry string, f file) error { return w.add(entry, f.data) }); err != nil {
 		return s, false, err
 	}
 	return w.Summary, len(recipients) > 0, w.Close()

@@ -5,16 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"rotunda/control/audit"
+	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/control/residency"
+	"rotunda/node/ops/backup"
 )
 
 const (
@@ -70,47 +70,77 @@ func (a *Admin) SpoolBackup(ctx context.Context, w io.Writer, missingAvatars fun
 	return err
 }
 
-// Restore restores a backup, and returns lines that say what it has skipped, or "". It receives the whole backup first, so that it can be checked
-// before anything is written.
-func (a *Admin) Restore(ctx context.Context, backup io.Reader, record func(audit.Entry)) (string, error) {
+// Restore merges a backup of the log and this node's local backups into the running log, and returns notes for the operator. The input may be
+// empty. With rollback, it restores the backup as it is, which requires a log that does not descend from the backup's.
+func (a *Admin) Restore(ctx context.Context, in io.Reader, rollback bool, record func(audit.Entry)) (string, error) {
 	ping, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()
 	if _, err := a.Log.Ping(ping); err != nil {
 		return "", err
 	}
-	file, remove, err := spool(a.Dir)
+	file, remove, err := spool(a.Dir) // the avatars are needed after the log
 	if err != nil {
 		return "", err
 	}
 	defer remove()
-	if _, err := io.Copy(file, backup); err != nil {
+	size, err := io.Copy(file, in)
+	if err != nil {
 		return "", err
 	}
-	if _, err := file.Seek(0, io.SeekStart); err != nil {
-		return "", err
-	}
-	skipped, err := a.Log.Restore(ctx, file, a.AutoStreams...)
-	outcome := "restored"
-	switch {
-	case errors.Is(err, etcd.ErrNothingMissing): // the nodes have already restored the rooms from their own copies
-		if outcome = err.Error(); skipped.InUse > 0 {
-			outcome = "nothing was restored: the log already contains every room in the backup"
+	var named *eventlog.Image
+	if size > 0 || rollback {
+		if named, err = etcd.ReadImage(io.NewSectionReader(file, 0, size), nil); err != nil {
+			return "", err
 		}
-	case err != nil:
+	}
+	notes, err := a.restoreLog(ctx, named, rollback, record)
+	if err != nil {
 		return "", err
-	default:
-		record(audit.Entry{Action: "restoreLog"})
 	}
 	a.loadBans(ctx)
 	a.eraseAgain(ctx)
-	notes := describeSkipped(skipped)
-	if err := a.restoreAvatars(ctx, file); err != nil {
-		notes = append(notes, fmt.Sprintf("skipped some avatars; repeat the command to restore them: %v", err))
+	if size > 0 {
+		if err := a.restoreAvatars(ctx, file); err != nil {
+			notes = append(notes, fmt.Sprintf("skipped some avatars; repeat the command to restore them: %v", err))
+		}
 	}
-	if err == nil && len(notes) == 0 {
-		return "", nil
+	return strings.Join(notes, "\n"), nil
+}
+
+// restoreLog writes the merged copies to the log. named may be nil.
+func (a *Admin) restoreLog(ctx context.Context, named *eventlog.Image, rollback bool, record func(audit.Entry)) (notes []string, err error) {
+	seen, err := a.Log.Seen(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return strings.Join(append([]string{outcome}, notes...), "\n"), nil
+	copies := backup.Copies{Log: named}
+	copies.AddLocal(ctx, a.Dir, seen)
+	if rollback && named.Seen.Related(seen) {
+		return nil, fmt.Errorf("%w: a rollback needs an empty log; stop the node, and use `rotunda restore --rollback`", etcd.ErrNotEmpty)
+	} else if rollback {
+		notes = copies.RollBack(ctx, named)
+	} else if copies.Log == nil {
+		return nil, errors.New(strings.Join(append([]string{"no local backup has data that the log lacks"}, copies.Notes()...), "\n"))
+	}
+	done, err := a.Log.Restore(ctx, copies.Log, a.AutoStreams...)
+	if err != nil {
+		return nil, err
+	}
+	outcome := "nothing was restored: the log already contains everything in the backup, or has replaced it"
+	if done.Written > 0 {
+		outcome = "restored"
+		record(audit.Entry{Action: "restoreLog"})
+	}
+	notes = append(notes, copies.Notes()...)
+	for _, id := range done.Forked {
+		if id != residency.Chain { // nodes publish their regions' keys again, so nothing is lost
+			notes = append(notes, fmt.Sprintf("skipped the stream %s (%s), because the log has another history for it", id, kindOf(id, "")))
+		}
+	}
+	if done.Written > 0 && len(notes) == 0 {
+		return nil, nil
+	}
+	return append([]string{outcome}, notes...), nil
 }
 
 // loadBans puts the restored bans and revocations into effect at this node before the restore is reported as complete.
@@ -118,22 +148,6 @@ func (a *Admin) loadBans(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()
 	_ = a.People.Sync(ctx) // it fails if this node's copy differs from the backup, which the store resolves by itself
-}
-
-// describeSkipped returns one line for each part of a backup that was not restored.
-func describeSkipped(s etcd.Skipped) (lines []string) {
-	for _, id := range s.Replaced {
-		if id != residency.Chain { // nodes publish their regions' keys again, so nothing is lost
-			lines = append(lines, fmt.Sprintf("skipped the stream %s (%s), because a node has already created a new one", id, kindOf(id, "")))
-		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(s.Newer)) {
-		lines = append(lines, fmt.Sprintf("skipped rows of %s, because the log has newer values: %d", id, s.Newer[id]))
-	}
-	if s.InUse > 0 {
-		lines = append(lines, fmt.Sprintf("skipped %d rows (profiles, reports, followers, transcripts, attendance, lists of ended rooms): this log is in use, so any that it lacks may have been deleted on purpose", s.InUse))
-	}
-	return lines
 }
 
 // spool creates a temporary file for a backup in dir. The system's temporary directory may be in memory, and too small.

@@ -135,7 +135,9 @@ func TestBackupOverASlowLine(t *testing.T) {
 	backup, err := io.ReadAll(answer.Body)
 	must(t, err)
 	back := open()
-	_, err = back.Restore(t.Context(), bytes.NewReader(backup))
+	image, err := etcd.ReadImage(bytes.NewReader(backup), nil)
+	must(t, err)
+	_, err = back.Restore(t.Context(), image)
 	must(t, err)
 	if got, err := back.Head(t.Context(), "long"); err != nil || got != want {
 		t.Errorf("the backup ends at %v, %v, want %v", got, err, want)

@@ -131,6 +131,9 @@ func restoreAfterLoss(t *testing.T, restarted bool, wantOpen, wantClosed string)
 	}
 	if restarted {
 		m[3].Stop() // first, or it would write its copies of the rooms to the new log
+		if err := os.RemoveAll(filepath.Join(m[3].DataDir(), "local-backups")); err != nil {
+			t.Fatal(err)
+		}
 	}
 	for _, node := range m[:3] {
 		node.Launch(control)

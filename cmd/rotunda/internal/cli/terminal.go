@@ -65,3 +65,11 @@ func (t *Terminal) LoggerFrom(out io.Writer, least slog.Leveler, format string) 
 		return a
 	}}))
 }
+
+// CheckBinary returns an error if a backup would pass through a terminal, which changes its bytes. stream is In or Out.
+func CheckBinary(stream any) error {
+	if f, ok := stream.(*os.File); ok && IsTerminal(f) {
+		return Usagef("a terminal would damage the backup: redirect it, and omit -t from docker, kubectl and ssh")
+	}
+	return nil
+}

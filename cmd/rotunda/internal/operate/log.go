@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -175,6 +176,8 @@ func newLogBackup(t *cli.Terminal) *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error {
 			if _, err := os.Lstat(out); err == nil && out != "-" {
 				return fmt.Errorf("%s already exists and will not be overwritten", out)
+			} else if err := cli.CheckBinary(t.Out); err != nil && out == "-" {
+				return err
 			}
 			res, err := cli.Open(c.Context(), addr, admin.BackUpLog, admin.None{})
 			if err != nil {
@@ -207,18 +210,24 @@ func newLogBackup(t *cli.Terminal) *cobra.Command {
 
 func newLogRestore(t *cli.Terminal) *cobra.Command {
 	var addr string
+	var rollback bool
 	c := &cobra.Command{
-		Use:   "restore FILE|-",
-		Short: "Restore a backup into an empty log and verify it",
-		Long: `Restore a backup into an empty log and verify it. Every node loads the rooms from the backup and writes
-back any newer events that it still has. The command lists the parts of the backup that it skipped.
+		Use:   "restore [FILE|-]",
+		Short: "Restore a backup into the running log and verify it",
+		Long: `Merge a file from "rotunda log backup" and the node's local backups into the running log. The newest version
+of everything wins. Nodes also write back any newer events that they still have. The command lists what it skipped.
 
   rotunda log restore rooms.backup
   zstd --decompress --stdout rooms.zst | rotunda log restore -`,
-		Args: cli.OneArgument,
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			from, name := t.In, "the backup"
-			if args[0] != "-" {
+			from, name, route := t.In, "the backup", admin.RestoreLog
+			if rollback {
+				route.Pattern += "?rollback"
+			}
+			if len(args) == 0 {
+				from = strings.NewReader("")
+			} else if args[0] != "-" {
 				f, err := os.Open(args[0])
 				if err != nil {
 					return err
@@ -226,7 +235,15 @@ back any newer events that it still has. The command lists the parts of the back
 				defer f.Close()
 				from, name = f, args[0]
 			}
-			res, err := cli.Open(c.Context(), addr, admin.RestoreLog, from)
+			if err := cli.CheckBinary(from); err != nil {
+				return err
+			}
+			// An empty request selects the local backups, so a failed command before a pipe must not look like one.
+			content := bufio.NewReader(from)
+			if _, err := content.Peek(1); err != nil && len(args) > 0 {
+				return fmt.Errorf("cannot read %s: %w", name, err)
+			}
+			res, err := cli.Open(c.Context(), addr, route, io.Reader(content))
 			if err != nil {
 				return err
 			}
@@ -239,6 +256,7 @@ back any newer events that it still has. The command lists the parts of the back
 			return nil
 		},
 	}
+	c.Flags().BoolVar(&rollback, "rollback", false, "ignore the local backups, and list what that undoes; the log must be empty")
 	adminFlag(c, &addr)
 	return c
 }

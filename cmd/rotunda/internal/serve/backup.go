@@ -55,6 +55,8 @@ be included. See docs/operate/upgrade-and-backup.md for scheduled backups.`,
 func backUp(ctx context.Context, t *cli.Terminal, addr, file string, recipients []string) error {
 	if _, err := os.Lstat(file); err == nil && file != "-" {
 		return fmt.Errorf("%s already exists and will not be overwritten", file)
+	} else if err := cli.CheckBinary(t.Out); err != nil && file == "-" {
+		return err
 	}
 	res, err := cli.Open(ctx, addr, admin.BackUp, admin.None{})
 	if err != nil {
@@ -97,8 +99,8 @@ func printSummary(t *cli.Terminal, s backup.Summary) error {
 }
 
 type restoreOptions struct {
-	config, data, key, node, host         string
-	newLog, service, check, complete, yes bool
+	config, data, key, node, host                   string
+	newLog, service, check, complete, yes, rollback bool
 }
 
 func newRestore(t *cli.Terminal) *cobra.Command {
@@ -114,8 +116,9 @@ whatever the machine already has into a directory below the data directory, and 
   rotunda restore fra.backup --key backup.key --check
   rotunda restore https://s3.example.org/rotunda/recordings --key backup.key
 
-Without an argument, it restores the log from the backups that every core node keeps in its data directory.
-Erasures, cuts, withdrawals and bans are carried over from later backups and from the log that it replaces.
+The node gets the newest intact data, keys and settings from all copies: the backup, later backups beside it, the
+local backups in the data directory, and the disk itself. Without an argument, it uses the last two.
+--rollback restores the backup as it is instead, and lists what that undoes.
 
 Use --check to test a backup on any machine. A real restore is refused while the original node is running. It needs
 --yes if the backup has paths outside the data directory and /etc/rotunda, or a command in its configuration.
@@ -137,6 +140,7 @@ restored into the node that is configured on this machine. The exit status is 1 
 	c.Flags().BoolVar(&o.check, "check", false, "verify the backup and change nothing")
 	c.Flags().BoolVar(&o.complete, "complete", false, "ignore the incomplete backups in a bucket")
 	c.Flags().StringVar(&o.host, "host", "", "public `ADDRESS` of this machine, for a node that was started with --host")
+	c.Flags().BoolVar(&o.rollback, "rollback", false, "discard all changes since the backup, including bans, deletions and key rotations")
 	c.Flags().BoolVar(&o.yes, "yes", false, "accept the backup's paths and commands")
 	return c
 }
@@ -153,7 +157,7 @@ func restore(ctx context.Context, t *cli.Terminal, args []string, o restoreOptio
 		}
 		return backup.Describe(cfg, local.File, "", time.Time{}), nil
 	}}
-	r.Host, r.Confirmed, r.StopsNode, r.LocalData = o.host, o.yes, o.service, local.Given().Data
+	r.Host, r.Confirmed, r.StopsNode, r.LocalData, r.Rollback = o.host, o.yes, o.service, local.Given().Data, o.rollback
 	if o.key != "" {
 		text, err := textfile.Read(o.key)
 		if r.Keys = string(text); err != nil {
@@ -162,7 +166,7 @@ func restore(ctx context.Context, t *cli.Terminal, args []string, o restoreOptio
 			return fmt.Errorf("--key: %s is empty", o.key)
 		}
 	}
-	in, done, err := openBackup(ctx, t, args, local.Given(), backup.Choice{Node: rotunda.NodeID(o.node), AnyNode: o.check, Complete: o.complete})
+	in, done, err := openBackup(ctx, t, args, local.Given(), r.Keys, backup.Choice{Node: rotunda.NodeID(o.node), AnyNode: o.check, Complete: o.complete})
 	if err != nil {
 		return err
 	}
@@ -179,7 +183,7 @@ func restore(ctx context.Context, t *cli.Terminal, args []string, o restoreOptio
 	}
 	fmt.Fprintf(t.Out, "restored node %s in %s", report.About.Node, report.About.Data)
 	if taken := report.About.Taken; !taken.IsZero() {
-		fmt.Fprintf(t.Out, ", as of %s", taken.Format(time.RFC3339))
+		fmt.Fprintf(t.Out, ", from its backup of %s", taken.Format(time.RFC3339))
 	}
 	fmt.Fprintln(t.Out)
 	for _, name := range report.Written {
@@ -195,10 +199,10 @@ func restore(ctx context.Context, t *cli.Terminal, args []string, o restoreOptio
 }
 
 // installBackup restores a backup. If it is refused, the service stays as it was.
-func installBackup(ctx context.Context, r backup.Restore, in io.Reader) (backup.Report, error) {
+func installBackup(ctx context.Context, r backup.Restore, in io.Reader) (*backup.Staged, error) {
 	staged, err := r.Stage(ctx, in)
 	if err != nil {
-		return backup.Report{}, err
+		return nil, err
 	}
 	defer staged.Discard()
 	wasActive := r.StopsNode && systemctl(ctx, "is-active") == nil
@@ -212,12 +216,12 @@ func installBackup(ctx context.Context, r backup.Restore, in io.Reader) (backup.
 		err = errors.Join(err, systemctl(context.WithoutCancel(ctx), "start"))
 	}
 	if err != nil {
-		return backup.Report{}, err
+		return nil, err
 	}
 	if err := staged.Install(ctx); err != nil {
-		return backup.Report{}, fmt.Errorf("the restore is unfinished, so repeat it before you start the node: %w", err)
+		return nil, fmt.Errorf("the restore is unfinished, so repeat it before you start the node: %w", err)
 	}
-	return staged.Report, adopt(staged.About.Data, r.StopsNode, staged.Written...)
+	return staged, adopt(staged.About.Data, r.StopsNode, staged.Written...)
 }
 
 // checkBackup serves "rotunda restore --check".
@@ -238,12 +242,14 @@ func checkBackup(ctx context.Context, t *cli.Terminal, r backup.Restore, in io.R
 }
 
 // openBackup opens a file, standard input, the newest backup in a bucket, or a local backup if args is empty.
-func openBackup(ctx context.Context, t *cli.Terminal, args []string, local config.Config, choice backup.Choice) (in backup.Origin, done func(), err error) {
+func openBackup(ctx context.Context, t *cli.Terminal, args []string, local config.Config, keys string, choice backup.Choice) (
+	in backup.Origin, done func(), err error,
+) {
 	switch {
 	case len(args) == 0:
-		in, err = backup.OpenLocal(ctx, local.Data)
+		in, err = backup.OpenLocal(ctx, local.Data, keys)
 	case args[0] == "-":
-		in = backup.Origin{ReadCloser: io.NopCloser(t.In), Name: "-"}
+		in, err = backup.Origin{ReadCloser: io.NopCloser(t.In), Name: "-"}, cli.CheckBinary(t.In)
 	case !strings.HasPrefix(args[0], "https://") && !strings.HasPrefix(args[0], "http://"):
 		in, err = backup.OpenFile(args[0])
 	default:

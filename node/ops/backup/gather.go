@@ -1,0 +1,94 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"rotunda/control/eventlog"
+	"rotunda/control/eventlog/etcd"
+)
+
+// gather merges the other copies of the backup's mesh into its log, and finds the newest version of each of its node's files.
+func (s *Staged) gather(ctx context.Context) {
+	onDisk := func(name string) bool { return s.files[DataPrefix+name].isAt(filepath.Join(s.About.Data, name)) }
+	sameKey := onDisk(generatedKey)
+	s.sameMesh = s.archive == nil || sameKey || onDisk(generatedCA) || filepath.Dir(s.r.Origin.Name) == localOf(s.About.Data).path
+	accept := func(found contents, known bool) bool {
+		ok := known || s.copies.Log.Seen.Related(found.log.Seen) || found.About.Mesh != "" && found.About.Mesh == s.About.Mesh
+		for name, f := range found.files {
+			if ok && found.About.Node == s.About.Node {
+				s.takeNewer(name, f)
+			}
+		}
+		return ok
+	}
+	s.copies.addStored(ctx, localOf(s.About.Data), time.Time{}, func(found contents) bool {
+		s.sameMesh = accept(found, s.sameMesh)
+		return s.sameMesh
+	})
+	if !etcd.InUse(logDir(s.About.Data)) {
+		s.gatherDisk(ctx)
+	}
+	if s.r.Origin.store != nil { // it may have the backups of other meshes
+		s.copies.addStored(ctx, s.r.Origin.store, s.About.Taken, func(found contents) bool { return accept(found, false) })
+	}
+	if s.sameNode = sameKey || s.sameMesh && !Generated(s.About.Data) && s.mayBeLocal(); s.sameNode {
+		_ = eachFile(s.About, func(_, name string, f file) error { s.takeNewer(name, f); return nil }) // the backup replaces an unreadable file
+	}
+}
+
+func (s *Staged) gatherDisk(ctx context.Context) {
+	s.copies.addDisk(ctx, s.About.Data, func(im *eventlog.Image) bool {
+		s.sameMesh = s.sameMesh || s.copies.Log.Seen.Related(im.Seen)
+		return s.sameMesh
+	})
+}
+
+// takeNewer replaces a file of the backup by another version, unless that is older or damaged. A rollback only notes it.
+func (s *Staged) takeNewer(name string, f file) {
+	old, had := s.files[name]
+	switch note := "Rolled back the keys or settings in " + strings.TrimPrefix(name, DataPrefix) + "."; {
+	case s.archive == nil, had && (f.modified.Before(old.modified) || bytes.Equal(f.data, old.data) || formOf(f.data) < formOf(old.data)):
+	case !s.r.Rollback:
+		s.files[name] = f
+	case had && !slices.Contains(s.Notes, note):
+		s.Notes = append(s.Notes, note)
+	}
+}
+
+// formOf ranks the content of a file, so that one that has been emptied or cut short ranks below its intact version.
+func formOf(data []byte) int {
+	if block, _ := pem.Decode(data); block != nil || json.Valid(data) {
+		return 2
+	}
+	return min(1, len(bytes.Trim(data, "\x00")))
+}
+
+// chooseRecordings moves aside the backup's copy of each recording that has gained audio on this disk since, and the disk's copy of each other.
+// The files of two copies cannot be mixed, because they have different keys.
+func (s *Staged) chooseRecordings(aside string) error {
+	rooms, _ := os.ReadDir(s.path(DataPrefix, recordingsDir)) // the backup may have none
+	for _, room := range rooms {
+		staged, disk := s.path(DataPrefix, recordingsDir, room.Name()), filepath.Join(s.About.Data, recordingsDir, room.Name())
+		segments, _ := fs.Glob(os.DirFS(disk), "*/*")
+		grown := slices.ContainsFunc(segments, func(name string) bool {
+			info, err := os.Stat(filepath.Join(disk, name))
+			old, missing := os.Stat(filepath.Join(staged, name))
+			return err == nil && info.ModTime().After(s.About.Taken) && (missing != nil || info.Size() > old.Size())
+		})
+		loser := map[bool]string{true: staged, false: disk}[grown]
+		if err := move(loser, filepath.Join(aside, recordingsDir, room.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
