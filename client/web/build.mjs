@@ -3,6 +3,7 @@
 // Builds the web client into DIR, by default dist/, which the Go package embeds. The output has scripts and a style
 // sheet named by content hash, the page that loads them, and the files in public/. The build is reproducible.
 import { build, transform } from "esbuild";
+import { createHash } from "node:crypto";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { gzipSync } from "node:zlib";
 import path from "node:path";
@@ -93,9 +94,9 @@ const start = await transform(await readFile(path.join(here, "src/start.ts"), "u
     TOO_OLD: inEachLanguage(({ browser }) => browser.tooOld),
   },
 });
-// What other pages load has names that stay.
+// These files have stable names, because other pages load them or the node inlines them.
 await build({
-  entryPoints: { embed: path.join(here, "src/embed.ts"), "rotunda-room": path.join(here, "src/element.ts") },
+  entryPoints: { embed: path.join(here, "src/embed.ts"), "rotunda-room": path.join(here, "src/element.ts"), "start-cdn": path.join(here, "src/start-cdn.ts") },
   outdir: dist,
   bundle: true,
   minify: true,
@@ -144,6 +145,13 @@ await build({
   plugins: [{ name: "client", setup: (bundler) => bundler.onResolve({ filter: /^\.\.?\// }, ({ path: file }) => clientFiles[file] && { path: clientFiles[file], external: true }) }],
   logLevel: "warning",
 });
+// esbuild has no hook for dynamic imports, so they are replaced in its output. See src/import-part.ts.
+const replaceImports = async (file, pathOf) =>
+  writeFile(file, (await readFile(file, "utf8")).replaceAll(/\bimport\("\.\/([^"]+)"\)/g, (_, name) => `importPart("${pathOf(name)}")`));
+for (const [file] of outputs) if (file.endsWith(".js")) await replaceImports(path.join(here, file), (name) => `/assets/${name}`);
+// A CDN may tell browsers to keep a file for hours, so the embed names the version that matches it.
+const overflowVersion = createHash("sha256").update(await readFile(path.join(dist, "client/v1-overflow.js"))).digest("hex").slice(0, 8);
+await replaceImports(path.join(dist, "embed.js"), (name) => `/${name}?v=${overflowVersion}`);
 // Every listener of an app fetches v1.js, so it is worth a slower minifier.
 const v1 = path.join(dist, "client/v1.js");
 await writeFile(v1, (await minify(await readFile(v1, "utf8"), { module: true })).code);

@@ -15,6 +15,7 @@ import { CardSource, inLocalTime, localTime } from "./client/core/embed-card.ts"
 import { EmbedLanguage } from "./embed-language.ts";
 import { EmbedReplay } from "./embed-replay.ts";
 import { showSpotlight } from "./embed-spotlight.ts";
+import "./import-part.ts";
 
 /**
  * How often an idle player polls the room's state. Idle players poll instead of keeping an event stream open, because a
@@ -161,7 +162,12 @@ function show({ phase, gone, people, bots, channels, language, needsTap, delayed
   if (view) update(view);
   if (goLive) goLive.hidden = behind === 0;
   if (!playing) return;
-  if (phase === "preview" && !needsTap && wasLive) return stop(view?.locked && cdn ? says.locked : ""); // stopped by the system's media controls, or by a lock
+  if (phase === "preview" && !needsTap && wasLive) {
+    if (view?.locked)
+      status.textContent = says.locked; // the client resumes after the unlock
+    else stop(); // the system's media controls have stopped it
+    return;
+  }
   wasLive ||= phase === "live";
   document.body.dataset["phase"] = phase;
   button.textContent = needsTap ? says.listen : says.pause;

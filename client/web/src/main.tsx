@@ -3,6 +3,7 @@ import { render } from "preact";
 import { useEffect, useErrorBoundary } from "preact/hooks";
 import { App } from "./app.ts";
 import { ownAudioSession } from "./client/media/call-mode.ts";
+import "./import-part.ts";
 import { loadAllText, markNames, speak, text, wanted } from "./text/text.ts";
 import { AppContext, prefetching, useApp, useLater, useStore } from "./ui/shared/hooks.ts";
 import { keepFocus } from "./ui/shared/focus.ts";

@@ -18,7 +18,6 @@ const maxMs = 8000;
 
 /** Polls the page with exponential backoff and reloads it once it is available. */
 async function reloadWhenAvailable(): Promise<void> {
-  if (document.querySelector("meta[name=cdn]")) return void (location.search += "&direct"); // the CDN has failed, so use the node
   const [navigation] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
   const repeated = navigation?.type === "reload"; // a reload has already failed, so wait longer
   const notice = document.createElement("p");

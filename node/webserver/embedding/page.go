@@ -58,7 +58,9 @@ var page = template.Must(template.New("player").Parse(`<!doctype html>
     <meta name="viewport" content="width=device-width" />
     <title>{{or .Card.Title .Card.Status}}</title>
     <style>{{.Style}}</style>
-    {{if .Script}}<script defer crossorigin src="{{with .CDN}}{{.}}/cdn{{end}}/embed.js"></script>{{end}}
+    {{if and .Script .CDN}}<script data-cdn="{{.CDN}}">{{.CDNScript}}</script>
+    <script defer crossorigin src="{{.CDN}}/cdn/embed.js?v={{.Version}}"></script>
+    {{- else if .Script}}<script defer crossorigin src="/embed.js"></script>{{end}}
   </head>
   <body data-room="{{.Room}}" data-card="{{.CardJSON}}" data-words="{{.WordsJSON}}"{{with .CDN}} data-cdn="{{.}}"{{end}}>
     <h1 dir="auto">{{.Card.Title}}</h1>

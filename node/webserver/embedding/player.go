@@ -2,8 +2,6 @@ package embedding
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"html/template"
 	"net/http"
@@ -14,6 +12,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/node/webserver/brand"
 	"rotunda/node/webserver/preview"
+	"rotunda/node/webserver/webapp"
 )
 
 // card is the part of the player that changes with the room. The page contains it, and its script polls it as JSON at any node
@@ -107,14 +106,15 @@ func (s Server) render(r *http.Request, language string, c card, css, cdn string
 	err := page.Execute(&b, struct {
 		Card                                      card
 		Room, Language, Open, CardJSON, WordsJSON string
-		CDN                                       string
+		CDN, Version                              string
+		CDNScript                                 template.JS
 		Live, Script, HLS                         bool
 		Words                                     words
 		Brand                                     brand.Brand
 		Style                                     template.CSS
 		Access                                    template.URL // query string that grants access to a private room, including the '?'
 	}{
-		c, url.PathEscape(r.PathValue("room")), language, generic.Invite(), marshal(c), marshal(text), cdn,
+		c, url.PathEscape(r.PathValue("room")), language, generic.Invite(), marshal(c), marshal(text), cdn, webapp.EmbedVersion(), template.JS(webapp.CDNScript()),
 		c.State == room.Live, len(s.Pages) > 0, !rotunda.RoomID(r.PathValue("room")).Confidential(),
 		text.words, s.Brand, template.CSS(css), template.URL(query),
 	})
@@ -141,10 +141,9 @@ func (s Server) policy(css, cdn string) string {
 	}
 	images := s.URL
 	if cdn != "" {
-		scripts, images = scripts+" "+cdn+"/cdn/", images+" "+cdn+"/cdn/"
+		scripts, images = scripts+" "+cdn+"/cdn/ "+webapp.HashSource(webapp.CDNScript()), images+" "+cdn+"/cdn/"
 	}
-	hash := sha256.Sum256([]byte(css))
-	return "default-src 'none'; script-src 'self' " + scripts + "; style-src 'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) + "'; " +
+	return "default-src 'none'; script-src 'self' " + scripts + "; style-src " + webapp.HashSource(css) + "; " +
 		"img-src 'self' " + images + "; media-src 'self' blob: https: http:; connect-src 'self' https: http: wss: ws:; " +
 		"base-uri 'none'; form-action 'none'; frame-ancestors " + ancestors
 }
