@@ -23,6 +23,7 @@ import { renewGuest, renewing, watchingRevocation } from "./client/room/renewal.
 import type { Session } from "./client/room/session.ts";
 import { loadSettings } from "./client/room/settings.ts";
 import { clearStored, whenCleared } from "./client/room/storage.ts";
+import { storedParticipation } from "./client/room/stored-participation.ts";
 import type { Language } from "./text/catalogue.ts";
 import { explain } from "./text/explain.ts";
 import { hostLinkPrefix, linkExpiry } from "./text/link-expiry.ts";
@@ -149,6 +150,7 @@ export class App {
       route: this.route,
       settings: loadSettings(this.raw),
       askBeforeUpload: true,
+      participation: storedParticipation(room, () => this.identityIn(room)?.user),
       auth: { identity: () => this.identityIn(room), identify, renew: () => this.renew(), renewed: (token) => this.#renewed(token, room) },
     });
     rememberLanguage(entered, room);

@@ -51,8 +51,8 @@ var long = []string{
 	"TestExamplePages", "TestExampleBackends", "TestSystemMediaControls",
 	// TestPageCaptions, and the stories about recognizers, residency and waiting lines in node/meshtest.
 	"TestMachineCaptionsFromSpeech", "TestResidencyInThePage", "TestWaitingInLine",
-	// TestOverflowListenerTakesPart, and the HLS tests in node/meshtest/features.
-	"TestOverflowListenersLeaveTheCDN", "TestOverflowInOtherPlayers",
+	// TestOverflowListenerTakesPart, overflow.test.ts, and the HLS tests in node/meshtest/features.
+	"TestOverflowListenersLeaveTheCDN", "TestOverflowOnAnIPhone", "TestOverflowInOtherPlayers",
 }
 
 // alone lists the tests of the noise filter's model, which a busy machine turns off, and of tab capture, which drops samples on one.

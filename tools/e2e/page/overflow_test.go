@@ -2,6 +2,7 @@ package page
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -68,12 +69,25 @@ func (r *crowdedRoom) listen(p *page) {
 	p.hears(adasVoice, true)
 }
 
+// hang replaces the CDN with a server that accepts connections and never responds, until the returned function is called.
+func (r *crowdedRoom) hang(t *testing.T) (stop func()) {
+	t.Helper()
+	r.cdn.Stop()
+	listener, err := net.Listen("tcp", strings.Replace(r.cdn.URL, "http://localhost", "127.0.0.1", 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	stop = func() { _ = listener.Close() } // the second call fails
+	t.Cleanup(stop)
+	return stop
+}
+
 // Bob arrives at a full mesh on a phone. He listens through nginx, takes part, and is approved to speak.
 func TestOverflowListenerTakesPart(t *testing.T) {
 	r := startCrowdedRoom(t, "nginx")
 	r.fill(t)
 	bob := &layoutChecker{page: openBrowser(t, "Bob", bobsVoice.record(t))}
-	bob.resize(size{"phone", 390, 844}, 1)
+	bob.resize(smallPhone, 1)
 	bob.open(r.link())
 	r.listen(bob.page)
 	bob.until("sees who speaks", tile("Ada", "speaking", "true"), e2e.Patience)
@@ -101,6 +115,12 @@ func TestOverflowListenerTakesPart(t *testing.T) {
 	bob.closes()
 	bob.press("West")
 	bob.sees("Your vote: West")
+	bob.open(r.link())
+	bob.press("Start listening")
+	bob.sees("Your vote: West")
+	bob.press("Write a question")
+	bob.until("still has his vote", `document.querySelector(".question-vote[aria-pressed=true]") !== null`, e2e.Patience)
+	bob.closes()
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	ada.open(r.link() + "#token=" + r.ada.Token)
 	ada.sees("1 vote")
@@ -135,8 +155,8 @@ func (p *page) wantNoMeshRequests() {
 	p.run(`(found => { if (found.length > 0) throw new Error("requests to nodes: " + found); return true })(` + meshRequests + `)`)
 }
 
-// Bob opens the page while there are places, and is refused when he joins. He returns to WebRTC when one is free. Cyd's page shows that the room
-// is locked, and she waits in line when the CDN fails.
+// Bob opens the page while there are places, and is refused when he joins. He returns to WebRTC when one is free. Cyd's page says why she has no audio
+// while the room is locked, she wants an interpretation, or her network or the CDN fails. Her audio returns each time without a tap.
 func TestOverflowListenersLeaveTheCDN(t *testing.T) {
 	expect(t, "403") // a report can cross the lock
 	r := startCrowdedRoom(t, "nginx")
@@ -153,6 +173,7 @@ func TestOverflowListenersLeaveTheCDN(t *testing.T) {
 
 	r.fill(t)
 	cyd := openBrowser(t, "Cyd", bobsVoice.record(t))
+	cyd.resize(smallPhone, 1)
 	cyd.open(r.link() + "?raw")
 	r.listen(cyd)
 	r.ada.Call("POST", r.path+"/participants/"+r.ada.User+"/mute", "{}", http.StatusOK, nil)
@@ -164,21 +185,107 @@ func TestOverflowListenersLeaveTheCDN(t *testing.T) {
 	cyd.hears(adasVoice, true)
 	r.ada.Call("PUT", r.path+"/lock", "", http.StatusOK, nil)
 	checkSpeed(t, "lock-to-silence", cyd.hearsNothing(), 15*time.Second)
-	cyd.sees("locked")
+	cyd.sees("The host has locked the room. The audio starts when it is unlocked.")
 	cyd.picture("overflow-locked")
 	bob.hears(adasVoice, true)
 
 	r.ada.Call("DELETE", r.path+"/lock", "", http.StatusOK, nil)
-	cyd.press("Start listening")
 	cyd.hears(adasVoice, true)
-	r.cdn.Stop()
+
+	cyd.menu("Can’t hear?")
+	cyd.sees("The audio is reaching your device")
+	cyd.picture("overflow-cant-hear")
+	cyd.away(true)
+	cyd.sees("The service cannot be reached")
+	cyd.doesNotSee(busyLine)
+	cyd.picture("overflow-offline")
+	cyd.away(false)
+	cyd.sees("The audio is reaching your device")
+	cyd.closes()
+
+	r.ada.Call("PUT", r.path+"/languages/es", "", http.StatusOK, nil)
+	cyd.press("Original")
+	cyd.sees("you wait for a free place without audio")
+	cyd.picture("overflow-interpretation")
+	cyd.tick("Spanish")
 	cyd.sees("You are number 1 in line") // Bob does not ask for a second place
-	r.cdn.Start("nginx")
+	cyd.hearsNothing()
+	cyd.tick("Original")
+	checkSpeed(t, "back-from-interpretation", cyd.hears(adasVoice, true), 3*time.Second)
+	cyd.closes()
+	cyd.until("listens", phase("live"), e2e.Patience)
+
+	stop := r.hang(t)
+	cyd.press("Write a question") // its script has not been loaded
+	cyd.sees("Your question")
+	cyd.run(`(pages => { if (pages !== 1) throw new Error(pages + " pages are rendered"); return true })(document.querySelectorAll(".room").length)`)
+	cyd.picture("overflow-sheet-from-node")
+	cyd.closes()
+	cyd.sees("You are number 1 in line")
+	cyd.menu("Can’t hear?")
+	cyd.sees("You are waiting for a place")
+	cyd.picture("overflow-in-line")
+	cyd.closes()
 	dan := openBrowser(t, "Dan", bobsVoice.record(t))
-	dan.open(r.link() + "?raw")
-	r.listen(dan)
+	for _, link := range []string{r.mesh.URLs[1] + "/embed/" + r.id, r.link()} {
+		dan.run(fmt.Sprintf("location.assign(%q), true", link)) // open would wait for a load event that the first page never has
+		dan.until("gets the files from the node", `location.search === "?direct" && document.querySelector("button")?.offsetParent != null`, e2e.Patience)
+		dan.sees("Full house")
+		dan.open("about:blank")
+	}
+	stop()
+	r.cdn.Start("nginx")
+	cyd.hears(adasVoice, true)
 	r.ada.Call("POST", r.path+"/end", "", http.StatusOK, nil)
-	dan.sees("has ended")
+	cyd.sees("has ended")
+}
+
+// Eve has an iPhone. She stops hearing a removed speaker, reports the room, and is invited because of her question.
+func TestOverflowOnAnIPhone(t *testing.T) {
+	r := startCrowdedRoom(t, "nginx")
+	mallory := e2e.NewCaller(t, r.ada.URL, "Mallory")
+	stage(mallory, r.ada, r.id)
+	e2e.Terminal(t, "speak", r.link(), "--token", mallory.Token, "--tone", "440", "--duration", "120s")
+	r.fill(t)
+	eve := openPhone(t, "Eve", iPhone)
+	eve.resize(smallPhone, 1)
+	eve.first(`addEventListener("ratechange", () => console.error("the speed has changed"), true)`)
+	eve.open(r.link())
+	eve.fill("Your name", "Eve")
+	eve.press("Start listening")
+	eve.until("hears Mallory", tile("Mallory", "speaking", "true"), e2e.Patience)
+	eve.hears(adasVoice, false)
+	r.ada.Call("DELETE", r.path+"/participants/"+mallory.User, "{}", http.StatusOK, nil)
+	eve.until("mutes her buffer", `[...document.querySelectorAll("audio[src]")].some((audio) => audio.muted && !audio.paused)`, e2e.Patience)
+	eve.hears(adasVoice, true)
+
+	eve.press("More")
+	eve.picture("overflow-menu")
+	eve.pressInDialog("Report this room")
+	eve.tick("Harassment")
+	eve.press("Send report")
+	eve.sees("Your report was sent.")
+
+	eve.press("Write a question")
+	eve.paste("Your question", "Why are there two tides?")
+	eve.pressInDialog("Send")
+	eve.sees("Your question was sent.")
+	eve.open(r.link())
+	eve.press("Start listening")
+	eve.sees(busyLine)
+	var list struct{ Questions []struct{ ID string } }
+	r.ada.Call("GET", r.path+"/questions?status=pending", "", http.StatusOK, &list)
+	if len(list.Questions) != 1 {
+		t.Fatalf("the host has %d questions, want 1", len(list.Questions))
+	}
+	r.ada.Call("POST", r.path+"/questions/"+list.Questions[0].ID+"/invite", "", http.StatusOK, nil)
+	eve.sees("Ada invited you to speak.")
+	eve.picture("overflow-invited")
+	eve.press("Join as speaker")
+	eve.sees("Turn on microphone")
+	eve.until("has moved to WebRTC", `[...document.querySelectorAll("audio")].some((audio) => audio.srcObject?.active)`, e2e.Patience)
+	eve.hears(adasVoice, true)
+	eve.noErrors()
 }
 
 // The embed, hls.js and Firefox listen through Varnish.

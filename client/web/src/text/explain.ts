@@ -46,8 +46,8 @@ function refusal({ slug, code, retryAt, ban, message }: Problem): string {
   switch (slug) {
     case "invalid":
       return code === "too-long" ? say.long : code === "blank" ? say.blank : code === "not-a-link" ? say.notALink : say.invalid;
-    case "forbidden": // a raid has no problem type of its own
-      return message.includes("cannot join during a raid") ? say.raid : say.forbidden;
+    case "forbidden": // a raid and a lock have no problem types of their own
+      return message.includes("cannot join during a raid") ? say.raid : message.includes("room is locked") ? say.locked : say.forbidden;
     case "operator-only":
     case "wrong-room":
     case "may-not-create":

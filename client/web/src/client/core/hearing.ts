@@ -16,9 +16,9 @@ export interface Hearing {
 export interface Diagnosis {
   /**
    * muted means that nobody on stage is unmuted, quiet that nobody is speaking, and good that the audio arrives and plays. unreachable means
-   * that no node answers, and unknown that the audio was interrupted without evidence of a cause.
+   * that no node answers, full that the user waits for a place, and unknown that the audio was interrupted without evidence of a cause.
    */
-  verdict: "good" | "muted" | "quiet" | "unreachable" | "unknown" | HearingProblem;
+  verdict: "good" | "muted" | "quiet" | "full" | "unreachable" | "unknown" | HearingProblem;
   /** The code by which an operator finds the session, or "" if reports are off, a speaker has sent none, or an anonymous listener has no WHEP session. */
   code: string;
   /** A few lines in English for a support request. */
@@ -52,7 +52,9 @@ export interface Symptoms {
   quiet?: boolean;
   /** The cause that the node named in a recent verdict, "good", or undefined if it has given none. */
   cause: string | undefined;
-  /** Whether the node cannot be reached. */
+  /** Whether the user waits for a place. */
+  full?: boolean;
+  /** Whether the node, or the CDN, cannot be reached. */
   offline: boolean;
   /** Whether the client has measured interruptions, and whether an unmuted speaker has a poor connection. */
   interrupted: boolean;
@@ -60,8 +62,9 @@ export interface Symptoms {
 }
 
 /** verdictOf returns why a listener cannot hear. The client can measure an interruption, but only a node can name its cause. */
-export function verdictOf({ blocked, everyoneMuted, quiet, cause, offline, interrupted, poorSpeaker }: Symptoms): Diagnosis["verdict"] {
+export function verdictOf({ blocked, everyoneMuted, quiet, cause, full, offline, interrupted, poorSpeaker }: Symptoms): Diagnosis["verdict"] {
   if (blocked) return "blocked";
+  if (full) return "full";
   if (offline) return "unreachable";
   if (everyoneMuted) return "muted";
   if (cause === "cascade" || cause === "node") return "mesh";

@@ -75,6 +75,12 @@ export function sourcesAt({ speech = {} }: SegmentState, startMs: number, timeMs
     .map(([ssrc, levels]) => ({ source: Number(ssrc), timestamp: startMs + step * stepMs, audioLevel: 10 ** (-levels[step]! / 20) }));
 }
 
+/** speechEnd returns when the last of the given speakers stops in a segment that begins at startMs, or 0 if none of them speaks. */
+export function speechEnd({ speech = {} }: SegmentState, startMs: number, ssrcs: readonly number[]): number {
+  const steps = Math.max(0, ...ssrcs.map((ssrc) => (speech[ssrc] ?? []).findLastIndex((level) => level < silentLevel) + 1));
+  return steps > 0 ? startMs + steps * stepMs : 0;
+}
+
 /** rateOf returns the speed of playback that brings the buffer to its target, given its length when a segment has just arrived. */
 export function rateOf(bufferMs: number): number {
   if (bufferMs > bufferMaxMs) return bufferMs > bufferMaxMs + 1_000 ? 1.2 : 1.06;

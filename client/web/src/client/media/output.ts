@@ -1,4 +1,4 @@
-import { choosesOutput } from "./platform.ts";
+import { choosesOutput, setsVolume } from "./platform.ts";
 
 /**
  * The number of audio tracks that a speaker receives. Speakers get the loudest other speakers on separate tracks, which
@@ -43,6 +43,7 @@ export class Output {
   #reserve: HTMLAudioElement | undefined; // unlocked in advance, for aside
   #device = "";
   #volume = 1;
+  #setsVolume: boolean | undefined;
   #roomMuted = false; // the room is muted while a file plays instead
   #paused = false; // playback was paused by the user or the system
   #silenced: ReturnType<typeof setTimeout> | undefined; // runs while the paused room's tracks play without sound
@@ -162,6 +163,9 @@ export class Output {
     if (!element || this.#silent) return;
     enable(element, volume > 0);
     element.volume = this.#volume * volume;
+    if (!element.hasAttribute("src") || element.muted === (volume === 0) || (this.#setsVolume ??= setsVolume())) return;
+    element.muted = volume === 0; // a stream has no track to disable
+    if (volume > 0) this.#play([element]); // a locked iPhone pauses a muted stream
   }
 
   /** setVolume sets the volume of the room, 0…1. */

@@ -1,6 +1,7 @@
 import { rateOf, segmentMs } from "../core/segments.ts";
 import { sourceClass } from "./frame-sink.ts";
 import type { Output } from "./output.ts";
+import { isApple } from "./platform.ts";
 
 /** Playback skips ahead if the buffer exceeds skipFromMs, for example after a pause, and keeps skipToMs of it. */
 const skipFromMs = 10_000;
@@ -65,7 +66,7 @@ export class SegmentSink {
       return this.#swap();
     }
     if (this.endMs - this.timeMs > skipFromMs) element.currentTime = (this.endMs - skipToMs) / 1000;
-    element.playbackRate = rateOf(this.endMs - this.timeMs);
+    if (!isApple()) element.playbackRate = rateOf(this.endMs - this.timeMs); // each change of speed interrupts Safari's audio
     if (this.timeMs - this.#trimmedMs > 2 * trimMs) await this.#update((buffer) => buffer.remove(0, (this.#trimmedMs += trimMs) / 1000));
   }
 

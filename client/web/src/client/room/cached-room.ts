@@ -13,7 +13,6 @@ export class CachedRoom {
   view: View | undefined;
   #presence: SegmentState["presence"] | undefined;
   #questions: SegmentState["questions"];
-  readonly #voted = new Set<string>(); // the questions for which the user votes
   readonly #feeds = new Set<EventSink>();
   readonly #captions = new Map<EventSink, string>(); // with each stream's language
 
@@ -46,15 +45,10 @@ export class CachedRoom {
     for (const [send, language] of this.#captions) if (line.lang === language) send("caption", line);
   }
 
-  setVoted(question: string, voted: boolean): void {
-    if (voted) this.#voted.add(question);
-    else this.#voted.delete(question);
-  }
-
-  /** questions returns the first page of questions. */
-  questions(): Response {
+  /** questions returns the first page of questions. voted reports whether the user votes for one. */
+  questions(voted: (id: string) => boolean): Response {
     const list = this.#questions;
-    return json({ ...list, questions: (list?.questions ?? []).map((question) => ({ ...question, voted: this.#voted.has(question.id) })) });
+    return json({ ...list, questions: (list?.questions ?? []).map((question) => ({ ...question, voted: voted(question.id) })) });
   }
 
   /** feed returns an event feed that ends when signal aborts. */

@@ -2,7 +2,10 @@
 import type { Edge } from "../core/api.ts";
 import { grantOf, isGuest, roomPath, timeoutMs } from "../core/api.ts";
 import type { Routes } from "../core/calls.ts";
-import { query } from "../core/calls.ts";
+import { query, segment } from "../core/calls.ts";
+import { matchLanguage } from "../core/interpretation.ts";
+import { crowded } from "../core/line.ts";
+import type { Poll, QuestionState } from "../core/questions.ts";
 import type { Schema } from "../core/schema.ts";
 import type { Head } from "../core/segments.ts";
 import { segmentMs, viewOf } from "../core/segments.ts";
@@ -29,8 +32,11 @@ const crowdPerSecond = 2_000;
 const callersAhead = 3;
 /** How long a listener waits for a first response of the CDN. */
 const entryMs = 5_000;
-/** After the CDN has failed, the listener waits in line for this long before they try it again. */
-const failedMs = 60_000;
+/** After the CDN has failed, the listener waits in line for pollMs. Repeated failures double that up to avoidMaxMs, because each try costs their position. */
+const avoidMaxMs = 60_000;
+
+/** The requests after which a host can invite or approve the user. */
+const invitable = ["/requests", "/questions"];
 
 /** The parts of a session that an Overflow redirects. */
 export interface OverflowOptions extends SessionOptions {
@@ -44,17 +50,19 @@ export interface OverflowOptions extends SessionOptions {
 interface Playback {
   attempts: number;
   playing: Promise<void>;
+  finishing: Promise<unknown> | undefined; // set until the playback has stopped
 }
 
 /**
  * Overflow lets a session hear a room through a CDN while the mesh is full. It takes the place of the player's connection, and answers the
  * session's requests from the segments, so that only a sample of such listeners and their own actions reach a node. A user who has asked to speak
- * also has a real event feed.
+ * or written a question also has a real event feed, because a host may invite them.
  */
 export class Overflow {
   readonly #session: Session;
   readonly #options: OverflowOptions;
   readonly #room = new CachedRoom();
+  readonly #supported = segmentType() !== undefined;
   #reader: SegmentReader | undefined; // set while the session uses the CDN
   #life = new AbortController(); // aborted when it stops using it
   #task = new AbortController(); // aborted when the playback or the polling is replaced
@@ -65,13 +73,17 @@ export class Overflow {
   #entitled = ""; // why the user may have a place from a node's reserve
   #weight = 1;
   #emoji = "";
-  #changed = { questions: false, polls: false }; // the user has written there, so the cached copy lacks their part
+  #avoids = false; // the CDN has failed
+  #failures = 0; // since it last played for avoidMaxMs
   #ended: Promise<void> | undefined; // resolves when it is this listener's turn to return to the nodes
 
   constructor(session: Session, options: OverflowOptions) {
     this.#session = session;
     this.#options = options;
-    session.shown.subscribe(() => this.#reader && queueMicrotask(() => this.#sync()));
+    session.shown.subscribe(() => {
+      this.#syncOffer();
+      if (this.#reader) queueMicrotask(() => this.#sync());
+    });
   }
 
   /** enter starts to use a CDN if it can serve this user. refused says that a node has had no place for them. It does not reject. */
@@ -80,17 +92,25 @@ export class Overflow {
     this.#triesWebRTC = false;
     if (this.#reader) return player.move();
     const reader = new SegmentReader(cdn, room);
-    const life = (this.#life = new AbortController());
-    const head = segmentType() ? await reader.retry(life.signal, () => reader.head(life.signal), entryMs).catch(() => undefined) : undefined;
+    this.#life.abort();
+    const { signal } = (this.#life = new AbortController());
+    const [head] = await Promise.all([
+      this.#supported ? reader.retry(signal, () => reader.head(signal), entryMs).catch(() => undefined) : undefined,
+      refused && this.#fetchParticipation(),
+    ]);
     const view = viewOf(head);
-    if (life.signal.aborted || life !== this.#life) return;
-    if (view?.state !== "live" || this.#needsNode(view)) return this.#decline(refused);
+    if (signal.aborted) return;
+    if (view?.state !== "live") return this.#avoid(reader);
+    if (this.#needsNode(view)) {
+      player.overflows = false;
+      return void this.#leave();
+    }
     const known = this.#session.shown.value.view;
     const me = this.#session.me ?? "";
     if (known) this.#room.showView({ ...view, seq: Math.max(view.seq, known.seq) });
     this.#reader = reader;
     this.#nodes = refused ? undefined : head?.nodes;
-    this.#hasFeed ||= !!(known?.requests[me] ?? known?.invitations[me]) || hasAsked(room);
+    this.#hasFeed ||= !!(known?.requests[me] ?? known?.invitations[me]) || invitable.some((path) => this.#session.participation.has(path));
     this.#ended = undefined;
     api.detour = (url, init) => this.#answer(url, init);
     player.detour = (opened, signal) => (this.#triesWebRTC || onStage(this.#session.role) ? undefined : this.#attempt(opened, signal));
@@ -106,23 +126,59 @@ export class Overflow {
     this.#reader = api.detour = player.detour = undefined;
     this.#life.abort();
     this.#task.abort();
-    this.#session.shown.set({ cached: false });
+    if (this.#session.shown.value.cached) this.#session.shown.set({ cached: false, delayed: false });
+  }
+
+  /** defer postpones the handling of the room's end until its last words have played, and reports whether it does. A real feed is ahead of the audio. */
+  defer(handle: () => void): boolean {
+    return this.#hasFeed && this.#playback?.finishing?.then(handle) !== undefined;
   }
 
   /** needsNode reports whether the segments lack something that this user needs. */
   #needsNode(view: View): boolean {
     const { me = "", shown } = this.#session;
     const attends = !!view.attendance && me !== "" && !isGuest(me);
-    const interpreted = shown.value.language !== "" && !!view.interpretation;
+    const interpreted = matchLanguage(view.interpretation?.languages, shown.value.language) !== "";
     return attends || interpreted || me in view.participants || grantOf(this.#options.auth.identity()?.token, view.id);
   }
 
-  #decline(refused: boolean): void {
+  /** syncOffer decides whether the player's offers accept the CDN. A listener who waits in line returns to it as soon as they can. */
+  #syncOffer(): void {
     const { player } = this.#options;
+    const { view } = this.#session.shown.value;
+    const accepted = player.overflows;
+    player.overflows = this.#supported && !this.#avoids && !(view && this.#needsNode(view));
+    if (player.overflows && !accepted) queueMicrotask(() => player.kick());
+  }
+
+  /** avoid returns the session to the nodes, and keeps it there until the CDN serves the room again. */
+  #avoid(reader: SegmentReader): void {
     void this.#leave();
-    if (!refused) return;
-    player.overflows = false;
-    setTimeout(() => (player.overflows = true), failedMs);
+    const { signal } = (this.#life = new AbortController());
+    const serves = async () => this.#supported && viewOf(await reader.head(signal).catch(() => undefined))?.state === "live";
+    const wait = async () => {
+      await sleep(Math.min(pollMs * 2 ** this.#failures++, avoidMaxMs), signal);
+      while (!signal.aborted && !(crowded(this.#session.shown.value.sound) && (await serves()))) await sleep(pollMs, signal);
+      this.#avoids = false;
+      this.#syncOffer();
+    };
+    this.#avoids = true;
+    this.#syncOffer();
+    void wait();
+  }
+
+  /** fetchParticipation adds what the user has done in the room before this session, or on another device. It does not reject. */
+  async #fetchParticipation(): Promise<void> {
+    const { api, me, participation, shown } = this.#session;
+    const { questions, poll } = shown.value.view ?? {};
+    if (me === undefined) return;
+    const [list, own] = await Promise.all([
+      questions && api.send<Partial<QuestionState>>("GET", "/questions").catch(() => undefined),
+      poll?.votes ? api.send<Poll>("GET", `/polls/${segment(poll.id)}`).catch(() => undefined) : undefined,
+    ]);
+    if (list?.own?.length) participation.add("/questions");
+    for (const { id, voted } of list?.questions ?? []) if (voted) participation.add(`/questions/${id}/vote`);
+    if (own?.choice !== undefined) participation.add(`/polls/${own.id}/vote`);
   }
 
   /** leave returns the session to the nodes. */
@@ -145,7 +201,8 @@ export class Overflow {
     if (view.state === "ended") return void (this.#ended ??= this.#awaitTurn().then(() => this.close()));
     const position = place(view, me);
     const entitled = onStage(role) ? "stage" : view.invitations[me] ? "invitation" : position > 0 && position <= callersAhead ? "queue" : "";
-    if (channel !== "" || (entitled === "stage" && !this.#playback)) void this.#leave();
+    const playsOn = entitled === "stage" && channel === "" && this.#playback; // until WebRTC has connected
+    if (this.#needsNode(view) && !playsOn) void this.#leave();
     else if (entitled !== "" && entitled !== this.#entitled) void this.#tryWebRTC();
     this.#entitled = entitled;
   }
@@ -167,11 +224,15 @@ export class Overflow {
   async #start(task: (reader: SegmentReader, signal: AbortSignal) => Promise<void>): Promise<void> {
     this.#task.abort();
     const { signal } = (this.#task = new AbortController());
+    const reader = this.#reader;
+    if (!reader) return;
     try {
-      if (this.#reader) await task(this.#reader, signal);
+      await task(reader, signal);
     } catch {
       if (!signal.aborted) await this.#awaitTurn();
-      if (!signal.aborted) this.#decline(navigator.onLine);
+      if (signal.aborted) return;
+      if (navigator.onLine) this.#avoid(reader);
+      else void this.#leave();
     }
   }
 
@@ -218,7 +279,7 @@ export class Overflow {
     const { player, route } = this.#options;
     let started = (): void => undefined;
     const playing = new Promise<void>((resolve) => (started = resolve));
-    void this.#start(async (reader, signal) => {
+    const finished = this.#start(async (reader, signal) => {
       const stalled = (silent: boolean) => shown.set({ silent });
       const segments = new SegmentPlayer({ output: player.output, room: this.#room, volumeOf: (ssrc) => this.#volumeOf(ssrc), stalled }, signal);
       player.segments = segments;
@@ -226,10 +287,12 @@ export class Overflow {
       signal.addEventListener("abort", () => clearInterval(reports));
       const initialized = reader.retry(signal, () => reader.get("init.mp4", signal)).then((bytes) => segments.sink.initialize(bytes));
       initialized.catch(() => undefined); // the first segment reports the failure
-      const head = await reader.follow(signal, async (segment) => {
+      const head = await reader.follow(signal, async (next) => {
         await initialized;
-        await segments.append(segment);
-        this.#weight = segment.state?.weight ?? this.#weight;
+        await segments.append(next);
+        signal.throwIfAborted();
+        this.#weight = next.state?.weight ?? this.#weight;
+        if (segments.sink.endMs > avoidMaxMs) this.#failures = 0;
         player.base ||= route.base;
         shown.set({ delayed: true });
         started();
@@ -238,9 +301,10 @@ export class Overflow {
       this.#showHead(head);
       if (head.locked && this.#hasFeed)
         void this.#leave(); // a node admits a user who had asked to speak
-      else if (head.locked) this.#session.leave();
+      else if (head.locked) this.#session.lockOut();
     });
-    return { attempts: 0, playing };
+    const playback: Playback = { attempts: 0, playing, finishing: finished.then(() => (playback.finishing = undefined)) };
+    return playback;
   }
 
   #volumeOf(ssrc: number): number {
@@ -277,27 +341,28 @@ export class Overflow {
     if (request === "GET /events") return this.#hasFeed ? undefined : this.#room.feed(open());
     if (request === "GET other/v1/edges" && this.#nodes) return json({ edges: this.#nodes });
     if (/^GET other\/v1\/(edges|ping)/.test(request) && !this.#triesWebRTC) throw new TypeError("A listener at a CDN does not probe nodes.");
-    if (request === "GET /questions" && !this.#changed.questions && isFirstPage(searchParams)) return this.#room.questions();
-    if (request === `GET /polls/${this.#room.view?.poll?.id}` && !this.#changed.polls) return json(this.#room.view?.poll);
+    const { participation } = this.#session;
+    const poll = this.#room.view?.poll;
+    if (request === "GET /questions" && !participation.has("/questions") && isFirstPage(searchParams)) {
+      return this.#room.questions((id) => participation.has(`/questions/${id}/vote`));
+    }
+    if (request === `GET /polls/${poll?.id}` && !participation.has(`/polls/${poll?.id}/vote`)) return json(poll);
     if (request === "POST /reactions" && this.#playback && !this.#hasFeed) {
       this.#room.showReaction((this.#emoji = (JSON.parse(init.body as string) as { emoji: string }).emoji));
       return json({});
     }
-    return /^(GET|HEAD) |^\w+ other/.test(request) ? undefined : this.#prepareWrite(request, init);
+    return request !== "GET /participants" && /^(GET|HEAD) |^\w+ other/.test(request) ? undefined : this.#prepare(request, init);
   }
 
-  /** prepareWrite gives the user an identity, which a listener at a CDN gets only when they need it, and notes what the request changes. */
-  async #prepareWrite(request: string, init: RequestInit): Promise<undefined> {
-    const { auth, feed, room } = this.#options;
-    const [, method, list, id = ""] = /^(\w+) \/(questions|polls)(?:\/([^/]+)\/vote$)?/.exec(request) ?? [];
-    if (id !== "") await delay(init, this.#awaitTurn());
+  /** prepare gives the user what a request needs: an identity, which a listener at a CDN does not have at first, and possibly a real feed. */
+  async #prepare(request: string, init: RequestInit): Promise<undefined> {
+    const { auth, feed } = this.#options;
+    if (request.endsWith("/vote")) await delay(init, this.#awaitTurn());
     await auth.identify();
     const token = auth.identity()?.token;
     if (token) init.headers = { ...(init.headers as Record<string, string>), Authorization: `Bearer ${token}` };
-    if (list === "questions" && id !== "") this.#room.setVoted(id, method === "PUT");
-    else if (list) this.#changed = { ...this.#changed, [list]: true };
-    if (request === "POST /requests" && !this.#hasFeed) {
-      this.#hasFeed = hasAsked(room, true);
+    if (invitable.some((path) => request === `POST ${path}`) && !this.#hasFeed) {
+      this.#hasFeed = true;
       feed.replace();
     }
     return undefined;
@@ -315,14 +380,4 @@ async function delay(init: RequestInit, wait: Promise<void>): Promise<undefined>
 function isFirstPage(parameters: URLSearchParams): boolean {
   const usual: Record<string, string> = { status: "approved", order: "ranked", limit: "20" };
   return [...parameters].every(([name, value]) => usual[name] === value);
-}
-
-/** hasAsked reports whether the user has asked to speak in this tab, which a reload must not forget. */
-function hasAsked(room: string, now = false): boolean {
-  try {
-    if (now) sessionStorage.setItem(`rotunda.asked.${room}`, "1");
-    return sessionStorage.getItem(`rotunda.asked.${room}`) !== null;
-  } catch {
-    return now;
-  }
 }

@@ -186,12 +186,12 @@ export class PublicRoom extends OpenRoom implements Room {
     });
     this.#lastError = undefined;
     this.join();
-    await this.#until(() => !this.shown.value.joined || this.phase === "live" || this.waits);
-    const { joined, gone } = this.shown.value;
+    await this.#until(() => !this.shown.value.joined || this.phase === "live" || this.waits || this.shown.value.lockedOut);
+    const { joined, gone, lockedOut } = this.shown.value;
     if (!joined) throw this.#lastError ?? new Said(gone === null ? "Playback was stopped." : goneMessages[gone]);
-    if (!this.waits) return;
+    if (!this.waits && !lockedOut) return;
     this.leave();
-    throw new Problem(409, "The room is not live", "not-live");
+    throw lockedOut ? new Problem(403, "The room is locked", "forbidden") : new Problem(409, "The room is not live", "not-live");
   }
 
   /** identify obtains the user's identity and the role that it grants. It rejects if signal has aborted meanwhile. */

@@ -2,6 +2,7 @@
 import type { Api } from "../core/api.ts";
 import type { Diagnosis, HearingProblem } from "../core/hearing.ts";
 import { hearingOf, nobodySpeaks, verdictOf } from "../core/hearing.ts";
+import { crowded } from "../core/line.ts";
 import { pathOf } from "../core/path.ts";
 import type { Reading } from "../core/playback-meter.ts";
 import { periodMaxMs, PlaybackMeter } from "../core/playback-meter.ts";
@@ -87,7 +88,7 @@ export class Reporter {
     await this.#report(this.#asked ? earlyMs : this.#reported ? periodMinMs : 0);
     this.#asked = true;
     const now = performance.now();
-    const { view, blocked, paused, sound, feed, silent, node, region } = this.#session.shown.value;
+    const { view, blocked, paused, sound, feed, silent, cached, node, region } = this.#session.shown.value;
     const unmuted = Object.entries(view?.participants ?? {}).filter(([user, { live, muted }]) => live && !muted && user !== this.#session.me);
     const recent = this.#meter.spans(now - everyMs, now).reduce((sum, { impairedMs }) => sum + impairedMs, 0);
     const cause = this.#problem && now - this.#problem.at < verdictLifeMs ? this.#problem.cause : this.#reported ? "good" : undefined;
@@ -96,7 +97,8 @@ export class Reporter {
       everyoneMuted: unmuted.length === 0,
       quiet: nobodySpeaks(this.#session.shown.value),
       cause,
-      offline: (sound.at !== "up" || silent) && (this.#unanswered || feed.at !== "up"),
+      full: crowded(sound),
+      offline: cached ? silent : (sound.at !== "up" || silent) && (this.#unanswered || feed.at !== "up"),
       interrupted: recent >= troubleMs || sound.at !== "up" || silent,
       poorSpeaker: unmuted.some(([, { ssrc }]) => this.#options.presence().poorUplinks.includes(ssrc)),
     });
@@ -106,7 +108,7 @@ export class Reporter {
       `Time: ${new Date(this.#options.api.clock.now).toISOString()}`,
       `Room: ${this.#options.room}`,
       `Verdict for the last 30 s: ${verdict}`,
-      `Server: ${node ?? "unknown"} (${region ?? "unknown"}), ${this.#transport}`,
+      cached ? "Server: the CDN, hls" : `Server: ${node ?? "unknown"} (${region ?? "unknown"}), ${this.#transport}`,
       `Interrupted in the last 30 s: ${(recent / 1000).toFixed(1)} s`,
       `Browser: ${navigator.userAgent}`,
     ];
@@ -118,9 +120,10 @@ export class Reporter {
     return this.#draw < Math.min(share, roomSample / Math.max(1, this.#options.presence().listeners));
   }
 
-  /** mayReport is false if reports are off, or the listener has neither a token nor a WHEP session. */
+  /** mayReport is false if reports are off, no node has served the listener, or they have neither a token nor a WHEP session. */
   get #mayReport(): boolean {
-    return !this.#off && (this.#session.me !== undefined || this.#options.player.session !== "");
+    const { base, session } = this.#options.player;
+    return !this.#off && base !== "" && !this.#session.shown.value.cached && (this.#session.me !== undefined || session !== "");
   }
 
   get #wanted(): boolean {
@@ -134,7 +137,7 @@ export class Reporter {
 
   #tick(): void {
     const now = performance.now();
-    const { view, blocked, behind, node } = this.#session.shown.value;
+    const { view, blocked, behind, cached, node } = this.#session.shown.value;
     const { active, abandonedMs } = this.#options.replay();
     const skippedMs = abandonedMs + this.#meter.skippedMs;
     const last = this.#last;
@@ -148,10 +151,10 @@ export class Reporter {
       skippedMs,
       ...((reading ?? last.connection) && { connection: reading?.connection ?? last.connection! }),
     };
-    if (onStage(this.#session.role) || view?.state !== "live") {
+    if (cached || onStage(this.#session.role) || view?.state !== "live") {
       this.#meter.pause();
       this.#from = now;
-      if (view?.state === "live" && now - this.#hearingAt >= hearingMs) void this.#fetchHearing();
+      if (!cached && view?.state === "live" && now - this.#hearingAt >= hearingMs) void this.#fetchHearing();
       return;
     }
     this.#session.shown.set({ hearing: null });

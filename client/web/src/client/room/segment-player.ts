@@ -1,5 +1,5 @@
 import type { SegmentState } from "../core/segments.ts";
-import { segmentMs, sourcesAt } from "../core/segments.ts";
+import { segmentMs, sourcesAt, speechEnd } from "../core/segments.ts";
 import type { Source } from "../core/speaking.ts";
 import type { Output } from "../media/output.ts";
 import { SegmentSink } from "../media/segment-sink.ts";
@@ -25,6 +25,7 @@ export class SegmentPlayer {
   readonly #options: SegmentPlayerOptions;
   #due: Array<{ atMs: number; show: () => void }> = [];
   #buffered: Array<{ startMs: number; state: SegmentState }> = [];
+  #mutedUntilMs = 0; // the end of the buffered speech of removed speakers
   #advanced = { timeMs: 0, at: performance.now() };
 
   /** The player stops when signal aborts. */
@@ -45,10 +46,12 @@ export class SegmentPlayer {
     if (!state) return;
     const { room } = this.#options;
     const after = (ms: number, show: () => void) => this.#due.push({ atMs: startMs + ms, show });
+    for (const earlier of this.#buffered) this.#mutedUntilMs = Math.max(this.#mutedUntilMs, speechEnd(earlier.state, earlier.startMs, state.withdrawn ?? []));
     this.#buffered.push({ startMs, state });
     after(0, () => room.showAudience(state));
     for (const view of state.views) after(view.at, () => room.showView(view.room));
     for (const line of state.captions ?? []) after(Math.min(Date.parse(line.end) - Date.parse(state.time), segmentMs), () => room.showCaption(line));
+    this.#tick(); // a hidden page's timers can be a second late
   }
 
   /** sources returns who is audible now. */
@@ -66,9 +69,8 @@ export class SegmentPlayer {
     const ready = this.#due.filter(({ atMs }) => atMs <= timeMs);
     this.#due = this.#due.filter(({ atMs }) => atMs > timeMs);
     this.#buffered = this.#buffered.filter(({ startMs }) => startMs + segmentMs > timeMs);
-    const withdrawn = this.#buffered.flatMap(({ state }) => state.withdrawn ?? []);
     const speakers = [...this.#sourcesAt(timeMs), ...this.#sourcesAt(timeMs + 2 * tickMs)]; // a change of volume takes time
-    output.setTrackVolume(0, Math.min(1, ...speakers.map(({ source }) => (withdrawn.includes(source) ? 0 : volumeOf(source)))));
+    output.setTrackVolume(0, timeMs < this.#mutedUntilMs ? 0 : Math.min(1, ...speakers.map(({ source }) => volumeOf(source))));
     if (timeMs !== this.#advanced.timeMs || output.waits || this.sink.endMs === 0) this.#advanced = { timeMs, at: now };
     stalled(now - this.#advanced.at > stalledMs);
     for (const { show } of ready) show();

@@ -15,7 +15,10 @@ export interface Segment extends Cursor {
   state: SegmentState | undefined;
 }
 
-/** SegmentReader fetches a room's objects from a CDN. Its requests have no credentials, so that every cache can share the responses. */
+/**
+ * SegmentReader fetches a room's objects from a CDN. Its requests have no credentials, so that every cache can share the responses.
+ * They bypass the browser's cache, because a CDN may raise its TTL to hours.
+ */
 export class SegmentReader {
   readonly #url: (name: string) => string;
 
@@ -30,7 +33,8 @@ export class SegmentReader {
   async get(name: string, signal: AbortSignal): Promise<ArrayBuffer> {
     const done = new AbortController();
     try {
-      const response = await fetch(this.#url(name), { credentials: "omit", signal: anySignal(signal, done.signal, AbortSignal.timeout(timeoutMs)) });
+      const until = anySignal(signal, done.signal, AbortSignal.timeout(timeoutMs));
+      const response = await fetch(this.#url(name), { credentials: "omit", cache: "no-store", signal: until });
       if (!response.ok) throw new Error(`the CDN has answered ${response.status}`);
       return await response.arrayBuffer();
     } finally {

@@ -3,6 +3,7 @@ import type { Hearing } from "../core/hearing.ts";
 import type { Line } from "../core/line.ts";
 import { off } from "../core/line.ts";
 import type { News } from "../core/news.ts";
+import type { Participation } from "../core/participation.ts";
 import type { Ban } from "../core/problem.ts";
 import type { RoomApi } from "../core/room-api.ts";
 import type { Route } from "../core/route.ts";
@@ -39,6 +40,7 @@ export interface SessionState {
   paused: boolean; // the user left by pressing pause in the system's media controls, and can resume there
   delayed: boolean; // the room plays as an HTTP stream, a few seconds behind
   cached: boolean; // the room comes from a CDN, because the mesh is full
+  lockedOut: boolean; // the user has joined, but a lock keeps them out; playback starts when it no longer does
   behind: Behind | null; // set while earlier audio plays in place of the live audio
   missed: number; // the seconds of a gap that the listener can play on request, or 0
   lost: number; // the seconds of a recent gap that cannot be played, or 0
@@ -94,6 +96,8 @@ export interface SessionOptions {
   auth: Auth;
   /** The base URL of the CDN at which the session starts, if the node that served the page was full. */
   cdn?: string;
+  /** Where the session records the user's part in the room. The default lasts as long as the session. */
+  participation?: Participation;
   /** Whether speech from an outage is uploaded only after resolveUnsent. */
   askBeforeUpload?: boolean;
   /** Whether the system may show media controls. The default is true. */
@@ -145,6 +149,7 @@ export function initialState(settings: Settings): SessionState {
     paused: false,
     delayed: false,
     cached: false,
+    lockedOut: false,
     behind: null,
     missed: 0,
     lost: 0,

@@ -3,6 +3,8 @@ import { interprets, matchLanguage } from "../core/interpretation.ts";
 import type { Line, Phase } from "../core/line.ts";
 import { phaseOf } from "../core/line.ts";
 import { newsOf } from "../core/news.ts";
+import type { Participation } from "../core/participation.ts";
+import { recordRequest } from "../core/participation.ts";
 import type { Presence } from "../core/presence.ts";
 import { nobody } from "../core/presence.ts";
 import { Problem } from "../core/problem.ts";
@@ -49,6 +51,7 @@ export class Session implements SessionContext {
   readonly earlier: MissedAudio;
   /** reports measures the playback. */
   readonly reports: PlaybackReports;
+  readonly participation: Participation;
 
   readonly #options: SessionOptions;
   readonly #feed: Reconnector;
@@ -73,7 +76,11 @@ export class Session implements SessionContext {
     this.#options = options;
     this.shown = new Store(initialState(options.settings));
     const { api, room, route } = options;
-    this.api = api.of(room, (...request) => this.#publisher.requested(...request));
+    this.participation = options.participation ?? new Set();
+    this.api = api.of(room, (method, path, done) => {
+      done.then(() => recordRequest(this.participation, method, path), () => undefined);
+      this.#publisher.requested(method, path, done);
+    });
     this.#feed = new Reconnector({
       attempt: feed({
         api,
@@ -224,8 +231,7 @@ export class Session implements SessionContext {
     const { view } = this.shown.value;
     const me = this.me;
     this.#joinedRemoval = me === undefined ? undefined : view?.removed[me]?.at;
-    this.shown.set({ joined: true, paused: false });
-    this.reports.join();
+    this.shown.set({ joined: true, paused: false, lockedOut: false });
     this.#prepared?.join();
     this.#prepared = undefined;
     this.followAsUser();
@@ -260,7 +266,15 @@ export class Session implements SessionContext {
     this.#publisher.cancelTurn();
     this.#stopMedia();
     this.#player.close(over);
-    this.shown.set({ joined: false, paused, blocked: false, delayed: false, restarts: false });
+    this.shown.set({ joined: false, paused, blocked: false, delayed: false, restarts: false, lockedOut: false });
+  }
+
+  /** lockOut stops playback until the room is unlocked, or the user is invited or approved. */
+  lockOut(): void {
+    this.reports.leave();
+    this.#stopMedia();
+    this.shown.set({ lockedOut: true, delayed: false });
+    this.#player.disconnect();
   }
 
   /** pause is like leave, but the system's media controls stay visible so that the user can resume. */
@@ -373,7 +387,8 @@ export class Session implements SessionContext {
 
   #viewChanged(view: View, change: Change | null): void {
     if (this.#closed) return;
-    if (view.state === "ended" && this.earlier.defer(() => this.#viewChanged(view, change))) return this.#feed.stop();
+    const again = () => this.#viewChanged(view, change);
+    if (view.state === "ended" && (this.#overflow?.defer(again) || this.earlier.defer(again))) return this.#feed.stop();
     const before = this.shown.value.view;
     const me = this.me;
     this.shown.set({ view });
@@ -413,7 +428,10 @@ export class Session implements SessionContext {
 
   /** syncPlayback plays the room for a user who has joined. Until the room starts, only users who are backstage hear it. */
   #syncPlayback(): void {
-    const { view } = this.shown.value;
+    const { view, lockedOut } = this.shown.value;
+    if (lockedOut && view?.locked && !onStage(this.role) && !view.invitations[this.me ?? ""]) return;
+    this.shown.set({ lockedOut: false });
+    this.reports.join();
     const waited = this.#headStart.active;
     const idle = this.#player.line.at === "off";
     if (view && this.waits) {
@@ -479,6 +497,7 @@ export class Session implements SessionContext {
       return;
     }
     if (line.at !== "refused") return;
+    if (error instanceof Problem && error.slug === "forbidden" && this.shown.value.joined && this.shown.value.view?.locked) return this.lockOut();
     if (error instanceof Problem && error.status === 401 && !this.#renewed) {
       this.#renewed = true;
       if (await this.#renew()) {

@@ -3,6 +3,7 @@ import { useRef, useState } from "preact/hooks";
 import { segment } from "../../client/core/calls.ts";
 import type { Question } from "../../client/core/questions.ts";
 import { count, text } from "../../text/text.ts";
+import { identifiable } from "../room/identifiable.ts";
 import { ReportForm } from "../room/report.tsx";
 import { useApp, useNow } from "../shared/hooks.ts";
 import { Flag, icon } from "../shared/icons.tsx";
@@ -61,7 +62,7 @@ function Row(props: Props & { question: Question; report: () => void }): JSX.Ele
           {current && <span class="tag">{text.questions.current}</span>}
           {!hosts && question.status === "pending" && <span class="tag">{text.questions.waiting}</span>}
           {!hosts && question.own && <Remove {...props} about={about} />}
-          {!question.own && session.me !== undefined && (
+          {!question.own && identifiable(session) && (
             <button
               type="button"
               class="round quiet"
@@ -139,9 +140,7 @@ function Remove({ session, hosts, question, about }: Props & { question: Questio
 
 function Vote({ session, view, question, about }: Props & { question: Question; about: string }): JSX.Element {
   const [busy, run] = useAction();
-  const { cached, joined } = session.shown.value;
-  const identifiable = session.me !== undefined || (cached && joined); // a listener at a CDN becomes a guest with their first vote
-  const open = question.status === "approved" && view.state !== "ended" && view.questions?.policy !== "off" && identifiable;
+  const open = question.status === "approved" && view.state !== "ended" && view.questions?.policy !== "off" && identifiable(session);
   const vote = () => busy || void run(() => questionsOf(session).vote(question.id, !question.voted));
   return (
     <button

@@ -61,8 +61,13 @@ function CurrentPoll({ session, poll }: { session: Session; poll: Poll }): JSX.E
     if (poll.votes > 0 && session.me !== undefined) questions.poll(poll.id).then(keep, () => undefined); // a second vote is harmless
   }, [hosts && !poll.counts && poll.votes, session.me]);
   const vote = async (option: number) => {
-    if (busy || !(await run(async () => keep(await questions.voteInPoll(poll.id, option))))) return;
-    app.say(text.polls.voted);
+    const send = async () => {
+      const result = await questions.voteInPoll(poll.id, option);
+      keep(result);
+      if (result.choice === option) app.say(text.polls.voted);
+      else app.note(text.polls.votedBefore); // on another device
+    };
+    if (busy || !(await run(send))) return;
     summary.current?.focus(); // the buttons are gone
   };
   const shown: Poll = { ...(own?.counts && !poll.counts ? own : poll), ...(own?.choice !== undefined && { choice: own.choice }) };

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { onAir } from "../../client/core/channels.ts";
+import { crowded } from "../../client/core/line.ts";
 import type { View } from "../../client/core/view.ts";
 import { moderates } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
@@ -26,10 +27,11 @@ function ChannelStatus({ view, language }: { view: View; language: string }): JS
 
 /** LanguageSheet lets the user choose between the original audio and the interpretation channels. */
 export function LanguageSheet({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet | null) => void }): JSX.Element {
-  useStore(session.shown);
+  const { cached, sound } = useStore(session.shown);
   const say = text.interpretation;
   return (
     <Dialog title={say.audio} close={() => open(null)}>
+      {(cached || crowded(sound)) && <p class="notice">{say.needsPlace}</p>}
       <div class="channel-choices" role="radiogroup" aria-label={say.audio}>
         {["", ...(view.interpretation?.languages ?? [])].map((tag) => (
           <CheckField

@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Diagnosis } from "../../client/core/hearing.ts";
+import { positionOf } from "../../client/core/line.ts";
 import { onStage } from "../../client/core/view.ts";
 import { choosesOutput } from "../../client/media/platform.ts";
 import { voiceOf } from "../../client/room/session-state.ts";
@@ -54,9 +55,11 @@ function OwnVoice({ session, view, open }: StatusProps): JSX.Element {
 function explain(session: Session, verdict: Diagnosis["verdict"] | undefined): [heading: string, remedy?: string] {
   const words = text.help;
   if (session.waits) return [text.phases.scheduled, text.backstage.waiting];
-  const { cached, blocked } = session.shown.value;
-  if (cached) return blocked ? [words.blocked, words.blockedRemedy] : [text.room.cached, words.goodRemedy];
+  const { cached, lockedOut, sound } = session.shown.value;
+  if (lockedOut) return [text.refused.locked, text.room.lockedOut];
   if (!verdict) return [words.checking];
+  if (verdict === "full") return [words.full, positionOf(sound) > 0 ? text.refused.inLine({ position: positionOf(sound) }) : text.refused.wait];
+  if (verdict === "good" && cached) return [words.good, `${text.room.cached} ${words.goodRemedy}`];
   const alone = onStage(session.role) && (verdict === "muted" || verdict === "quiet");
   return alone ? [words.nobodyElse, words.goodRemedy] : [words[verdict], words[`${verdict}Remedy`]];
 }
@@ -65,13 +68,14 @@ function explain(session: Session, verdict: Diagnosis["verdict"] | undefined): [
 function Playback({ session, close }: { session: Session; close: () => void }): JSX.Element {
   const app = useApp();
   const [diagnosis, setDiagnosis] = useState<Diagnosis | null>(null);
+  useStore(session.shown, (state) => state.lockedOut);
   const [copied, setCopied] = useState<boolean | null>(null);
   const audio = useRef<HTMLAudioElement>(null);
   const [sound] = useState(() => URL.createObjectURL(testSound()));
   useEffect(() => {
     const offline = { verdict: "unreachable", code: "", details: "" } as const; // the reporter could not load
     const refresh = () => {
-      if (session.waits || session.shown.value.cached) return; // nodes know nothing about a listener at a CDN
+      if (session.waits || session.shown.value.lockedOut) return setDiagnosis(null);
       session.reports.diagnose().then(setDiagnosis, () => (session.shown.value.joined ? setDiagnosis(offline) : close()));
     };
     refresh();

@@ -20,8 +20,8 @@ export function ConnectionDetails({ session }: { session: Session }): JSX.Elemen
   }, [session]);
   const words = text.connection;
   const rows = [
-    [words.region, region],
-    [words.node, node],
+    [words.region, cached ? null : region],
+    [words.node, cached ? "CDN" : node],
     [words.roundTrip, path.rtt === undefined ? null : words.milliseconds({ ms: Math.round(path.rtt) })],
     [words.transport, cached ? "HLS" : delayed ? "HTTP" : path.transport],
     ...(hearing ? [[text.hearing.well, text.hearing.of({ count: count(hearing.well), all: count(hearing.listeners) })]] : []),

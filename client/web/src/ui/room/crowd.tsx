@@ -6,6 +6,7 @@ import { count, text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { useStore } from "../shared/hooks.ts";
 import { useStill } from "../shared/still.ts";
+import { identifiable } from "./identifiable.ts";
 import type { Chosen } from "./sheets.ts";
 
 /** Crowd is a sample of those who listen, and how many they are: enough to see that the room is full, whatever its size. */
@@ -35,7 +36,7 @@ export function Crowd({ session, view, choose, everybody }: { session: Session; 
           </li>
         ))}
       </ul>
-      {session.me !== undefined && (
+      {identifiable(session) && (
         <button type="button" class="link" onClick={everybody}>
           {text.room.everybody}
           {more > 0 && roster.length > 0 && <span class="soft">{text.room.crowdMore({ n: more })}</span>}

@@ -40,6 +40,8 @@ export function HandoffOffer({ from, to, listeners }: { from: string; to: string
   const rules = target && agreedTo.get(to) !== (target.rulesVersion ?? 1) ? (target.rules ?? "") : "";
 
   const follow = async () => {
+    // A listener at a CDN may have no identity yet. If this fails, the next room asks for a name.
+    if (!app.identityIn(from) && !app.identityIn(to)) await app.identify(app.lastName).catch(() => undefined);
     const latest = await loadTarget(app, to);
     if (!app.state.value.handoff) return; // the user declined meanwhile
     if (latest?.rules && latest.rulesVersion !== target?.rulesVersion) return setTarget(latest);

@@ -13,10 +13,11 @@ import { CaptionsSheet } from "../host/captions-setup.tsx";
 import { EditSheet } from "../host/edit.tsx";
 import { Dialog, Footer, GoBack } from "../shared/dialog.tsx";
 import { EndSheet, Exits } from "./exits.tsx";
-import { useLater, useStore } from "../shared/hooks.ts";
+import { useApp, useLater, useStore } from "../shared/hooks.ts";
 import { Flag, Hand, Pencil } from "../shared/icons.tsx";
 import { InterpretationSheet } from "../host/interpretation-setup.tsx";
 import { LanguageChoice } from "../settings/language.tsx";
+import { identifiable } from "./identifiable.ts";
 import { LeaveSheet, LobbySheet } from "./leave.tsx";
 import { Legal } from "../shared/legal.tsx";
 import { Bars, Book, Globe, Link, People, Person, Question, Subtitles } from "../shared/menu-icons.tsx";
@@ -171,6 +172,7 @@ function SpeakerSheet(props: SpeakerSheetProps): JSX.Element | null {
 /** Menu holds the less frequent actions. */
 function Menu(props: StatusProps): JSX.Element {
   const { session, view, open } = props;
+  const app = useApp();
   const joined = useStore(session.shown, (state) => state.joined);
   const close = () => open(null);
   if ((joined || view.state === "live") && moderates(session.role)) {
@@ -182,7 +184,11 @@ function Menu(props: StatusProps): JSX.Element {
   }
   const item = (icon: JSX.Element, label: string, sheet: Sheet) => <MenuItem icon={icon} label={label} onClick={() => open(sheet)} />;
   const asks = joined && view.state === "live" && !onStage(session.role) && mayAsk(view, session.me) && place(view, session.me) === 0;
-  const known = session.me !== undefined;
+  const known = identifiable(session);
+  const openProfile = async () => {
+    if (session.me === undefined) await app.identify(app.lastName);
+    open({ is: "profile" });
+  };
   const plans = view.state === "scheduled" && moderates(session.role);
   const usual = (
     <>
@@ -214,7 +220,7 @@ function Menu(props: StatusProps): JSX.Element {
           {plans && item(<Globe />, text.interpretation.title, { is: "interpretation" })}
           {view.rules && item(<Book />, text.room.rules, { is: "rules" })}
           {view.state === "live" && onStage(session.role) && item(<Bars />, text.host.talk, { is: "talk" })}
-          {known && item(<Person />, text.profile.title, { is: "profile" })}
+          {known && <MenuItem icon={<Person />} label={text.profile.title} onClick={() => void app.attempt(openProfile)} />}
         </div>
         {plans && usual}
         <CatchUpSetting session={session} />
@@ -244,15 +250,14 @@ function OwnSettings({ session, open }: StatusProps): JSX.Element {
 
 /** SaveData is the switch for the low-bitrate rendition. Speakers receive each other's original streams, so they have none. */
 function SaveData({ session }: { session: Session }): JSX.Element | null {
-  const { settings } = useStore(session.shown);
+  const { settings, delayed } = useStore(session.shown);
   if (onStage(session.role)) return null;
   const change = (saveData: boolean) => {
     keepSettings({ ...loadSettings(false), saveData });
     session.setSaveData(saveData);
   };
-  return (
-    <CheckField kind="switch" label={text.connection.saveData} lead={text.connection.saveDataLead} checked={settings.saveData} change={change} />
-  );
+  const lead = delayed ? text.connection.saveDataDelayed : text.connection.saveDataLead;
+  return <CheckField kind="switch" label={text.connection.saveData} lead={lead} checked={settings.saveData} change={change} />;
 }
 
 /** NewHost tells somebody what they have become: nobody asked them. */

@@ -24,7 +24,7 @@ export interface NoticeProps {
  */
 export function Notices(props: NoticeProps): JSX.Element {
   const { session, view } = props;
-  const { joined, sound, restarts, delayed, cached, microphone } = useStore(session.shown);
+  const { joined, sound, restarts, delayed, cached, lockedOut, microphone } = useStore(session.shown);
   const { fault, state, talking } = useStore(microphoneNotice);
   const now = useNow(20_000);
   const speaks = onStage(session.role);
@@ -47,6 +47,7 @@ export function Notices(props: NoticeProps): JSX.Element {
       {restarts && <p>{text.room.restarts}</p>}
       {fault && <p class="urgent">{fault}</p>}
       {crowded(sound) && <p>{positionOf(sound) > 0 ? text.refused.inLine({ position: positionOf(sound) }) : text.refused.wait}</p>}
+      {lockedOut && <p>{`${text.refused.locked} ${text.room.lockedOut}`}</p>}
       {view.heldUntil && <p>{text.room.held({ when: when(view.heldUntil, now) })}</p>}
       {joined && (speaks || view.rotation) && <EvidenceNotice session={session} />}
       {state && <p>{state}</p>}
@@ -56,8 +57,7 @@ export function Notices(props: NoticeProps): JSX.Element {
       {host && <host.RaidNotice {...props} />}
       {host && <host.ToQueue view={view} />}
       {inside && later && <later.BrowserOffer {...props} />}
-      {cached && view.locked && <p>{text.room.lockedOut}</p>}
-      {delayed && <p>{cached ? text.room.cached : text.room.delayed}</p>}
+      {delayed && session.phase === "live" && <p>{cached ? text.room.cached : text.room.delayed}</p>}
       {inside && session.role === "speaker" && microphone === "off" && <p>{text.news.youOnStage}</p>}
     </div>
   );

@@ -19,6 +19,7 @@ import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { HostLink, useHostPage } from "../shared/host-link.tsx";
 import { Check, Door, Flag, Mic, MicOff, Steps } from "../shared/icons.tsx";
 import { SavedSwitch } from "../shared/saved-switch.tsx";
+import { identifiable } from "./identifiable.ts";
 import { interpreterLabel } from "./people.tsx";
 import { lastingRole } from "../shared/ownership.ts";
 import { MenuItem, MoreOptions } from "../shared/menu-item.tsx";
@@ -68,7 +69,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
     );
   }
   const props = { session, view, person, role, close, confirm };
-  const reporting = !self && session.me !== undefined && <MenuItem icon={<Flag />} label={text.person.report} onClick={report} />;
+  const reporting = !self && identifiable(session) && <MenuItem icon={<Flag />} label={text.person.report} onClick={report} />;
   const personal = (
     <>
       {follow && <FollowButton host={person.user} name={person.name} speaker={role !== "host"} plain />}
