@@ -94,6 +94,19 @@ func TestLeaseExpiresOrIsClosed(t *testing.T) {
 	})
 }
 
+func TestRemovedKeyEndsItsLeases(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		_, lost := f.open(f.state, time.Time{})
+		for _, want := range []error{nil, access.ErrKeyRemoved} {
+			f.registry.SetTrust(func(token.Claims) bool { return want == nil })
+			if synctest.Wait(); !errors.Is(*lost, want) {
+				t.Errorf("the lease ended with %v, want %v", *lost, want)
+			}
+		}
+	})
+}
+
 // A removal ends only the access of its user, and not that of the room's back end.
 func TestWhoIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

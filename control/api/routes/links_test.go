@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 )
 
@@ -99,6 +100,17 @@ func TestLinksEndInAllOccurrences(t *testing.T) {
 		want(200, rooms, firstKey, known)
 		n.want(200, "PATCH", rooms[3]+"/admission", ada, `{"key":""}`)
 		want(404, rooms, firstKey, known)
+	})
+}
+
+func TestTokenForAnotherRoomOpensNoPrivateRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, "n1", new(eventlog.Memory), nil)
+		synctest.Wait()
+		const details = `{"title":"T","visibility":"private","admission":{"signedIn":true,"members":["bob"]}}`
+		path := n.want(201, "POST", "/v1/rooms", bearer(t, "ada", nil), details).header.Get("Location")
+		n.want(200, "GET", path, bearer(t, "bob", nil), "")
+		n.want(404, "GET", path, bearer(t, "bob", func(c *token.Claims) { c.Room = "another" }), "")
 	})
 }
 

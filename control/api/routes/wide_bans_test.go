@@ -78,10 +78,14 @@ func TestWideBanRetiresTheLinkOfAllOccurrences(t *testing.T) {
 		ban(eve)
 		n.api.RemoveBanned(t.Context())
 		synctest.Wait()
-		for _, path := range []string{first, second, third, n.skip(third, ada)} {
+		want := func(path string) {
 			n.want(404, "GET", path+"?key="+firstKey, "", "")
 			n.want(200, "GET", path+"?key="+firstKey, known, "")
 		}
+		want(first) // it has no entrant, so only the sweep can have ended its link
+		want(second)
+		want(third)
+		want(n.skip(third, ada))
 	})
 }
 
@@ -94,6 +98,23 @@ func TestWideBanEndsTheSpeakerLinkThatItsUserTook(t *testing.T) {
 		n.want(200, "POST", path, banned, key)
 		ban(eve)
 		n.want(403, "POST", path, again, key)
+	})
+}
+
+func TestWideBanEndsWhatItsUserIssued(t *testing.T) {
+	eachWideBan(t, func(t *testing.T, n *node, ada string, ban func(string)) {
+		cleo, bob := bearer(t, "cleo", nil), bearer(t, "bob", nil)
+		path := n.want(201, "POST", "/v1/rooms", ada, `{"title":"T","visibility":"private"}`).header.Get("Location")
+		n.want(200, "POST", path+"/invitations", ada, `{"user":"cleo"}`)
+		n.want(200, "POST", path+"/invitations/cleo/accept", cleo, "")
+		n.want(200, "PUT", path+"/participants/cleo/role", ada, `{"role":"cohost"}`)
+		n.want(200, "PATCH", path+"/admission", cleo, `{"key":"`+firstKey+`"}`)
+		n.want(200, "POST", path+"/invitations", cleo, `{"user":"bob"}`)
+		n.want(200, "GET", path+"?key="+firstKey, "", "")
+		n.want(200, "GET", path, bob, "")
+		ban("cleo")
+		n.want(404, "GET", path+"?key="+firstKey, "", "")
+		n.want(404, "GET", path, bob, "")
 	})
 }
 
