@@ -242,7 +242,7 @@ func (a *routes) getAvatar(ctx context.Context, in *avatarCall) (api.Stream, err
 		return nil, err
 	}
 	return func(w http.ResponseWriter, _ *http.Request) error {
-		w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
+		w.Header().Set("Cache-Control", "public, max-age=3600") // caches must drop a picture that was removed
 		w.Header().Set("ETag", `"`+in.Hash+`"`)
 		if in.IfNoneMatch != "" {
 			w.WriteHeader(http.StatusNotModified)

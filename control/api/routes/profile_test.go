@@ -124,7 +124,8 @@ func TestAvatars(t *testing.T) {
 	}
 	for i, n := range []*node{one, two, two} {
 		a := n.want(200, "GET", url, "", "")
-		if a.header.Get("Content-Type") != "image/jpeg" || !strings.Contains(a.header.Get("Cache-Control"), "immutable") || a.header.Get("X-Content-Type-Options") != "nosniff" {
+		if a.header.Get("Content-Type") != "image/jpeg" || a.header.Get("Cache-Control") != "public, max-age=3600" ||
+			a.header.Get("X-Content-Type-Options") != "nosniff" {
 			t.Errorf("%d: headers %v", i, a.header)
 		}
 		img, err := jpeg.Decode(strings.NewReader(a.raw))
