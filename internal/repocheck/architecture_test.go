@@ -85,7 +85,7 @@ var testOnly = []string{
 
 // pure packages have no clock, no randomness, no goroutine, no channel and no input or output.
 var pure = []string{
-	"internal/backoff", "internal/instant", "internal/stall", "internal/weburl",
+	"internal/backoff", "internal/etag", "internal/instant", "internal/stall", "internal/weburl",
 	"", "cascade/aggregate", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous",
 	"internal/roomlink", "internal/zoneinfo", "control/api/ranking", "control/delivery/claim", "node/feature/webhook/queue", "node/feature/push/jobs",
 	"node/feature/attendance/ledger", "node/feature/questions/board", "control/caption", "control/lobby", "node/feature/operator/overview",
