@@ -12,11 +12,7 @@ import (
 // measurePlaces publishes the node's free and awaited places, and sets them in load. It returns the awaited ones as a share of all places.
 func (n *Node) measurePlaces(now time.Time, s *services, open rooms.Sessions, load *rotunda.Load) (awaited float64) {
 	lines := s.lines.Report(now)
-	byRoom := make(map[rotunda.RoomID]rooms.Waiting, len(lines.ByRoom))
-	for id, waits := range lines.ByRoom {
-		byRoom[id] = rooms.Waiting(waits)
-	}
-	s.rooms.SetWaiting(byRoom)
+	s.rooms.SetWaiting(lines.ByRoom)
 
 	limit, free := n.media.Places()
 	load.Free, load.FreePlayers = uint32(max(0, free-lines.WebRTC)), uint32(max(0, s.rooms.FreePlayers()-lines.Players))

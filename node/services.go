@@ -126,6 +126,7 @@ func (n *Node) openCore(s *services) (err error) {
 		ListenerCountsKind: floods.ListenerCounts, Quality: n.quality(), Outcomes: &n.outcomes,
 		HandsEvery: n.opts.HandsEvery, IgnoreOverload: n.opts.IgnoreOverload, Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
 	})
+	s.rooms.Observe(s.lines.Observe)
 	return nil
 }
 

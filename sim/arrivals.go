@@ -79,7 +79,7 @@ func (c crowd) arrive(d *dice) ArrivalReport {
 					queues[n+1], spent = append(queues[n+1], q), spent+refusalCost
 				default:
 					spent += refusalCost
-					_, retry := line.Wait(time.Time{}.Add(now), line.Ask(time.Time{}.Add(now), waitlist.Listener{User: q.user}), false, 0)
+					_, retry := line.Wait(time.Time{}.Add(now), line.Ask(time.Time{}.Add(now), waitlist.Listener{User: q.user}), false)
 					again := (now + d.time(retry, retry*4/3)).Truncate(arrivalTick)
 					if due[again] = append(due[again], q); now >= arrivalWatched-lastPeriod {
 						r.Retries += 1 / lastPeriod.Seconds()

@@ -12,7 +12,7 @@ type Totals struct {
 
 // Waits counts the listeners who found their node full and waited in line, on all nodes.
 type Waits struct {
-	Waited  int     `json:"waited" doc:"The number of listeners who had to wait for a place. A listener who waited again counts again." example:"40"`
+	Waited  int     `json:"waited" doc:"The number of listeners who had to wait for a place. Each user counts once. It is an estimate from 250 users on." example:"40"`
 	GaveUp  int     `json:"gaveUp" doc:"The number of those who left before they got a place." example:"3"`
 	Longest Seconds `json:"longestSeconds" doc:"The longest wait, in seconds." example:"95"`
 }

@@ -8,9 +8,11 @@ import (
 
 	"rotunda"
 	"rotunda/control/api/ranking"
+	"rotunda/control/room"
 	"rotunda/metrics"
 	"rotunda/node/media/waitlist"
 	"rotunda/node/media/whip"
+	"rotunda/node/rooms"
 )
 
 // A pool is a kind of place. Each has its own limit and its own line.
@@ -44,7 +46,6 @@ type Lines struct {
 	lists     [pools]waitlist.List
 	self      rotunda.Member
 	vacancies [pools][]ranking.Vacancy
-	elsewhere int // listeners who wait at other nodes
 	readAt    time.Time
 }
 
@@ -65,11 +66,11 @@ type applicant struct {
 }
 
 // listenerOf identifies a listener by their user, or by their address if they have no token.
-func listenerOf(room rotunda.RoomID, user rotunda.UserID, address string) waitlist.Listener {
+func listenerOf(id rotunda.RoomID, user rotunda.UserID, address string) waitlist.Listener {
 	if user != "" {
 		address = ""
 	}
-	return waitlist.Listener{Room: room, User: user, Address: address}
+	return waitlist.Listener{Room: id, User: user, Address: address}
 }
 
 func (l *Lines) ask(a *applicant) {
@@ -89,7 +90,7 @@ func (l *Lines) admit(a *applicant) {
 func (l *Lines) release(a *applicant) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.lists[a.pool].Refer(time.Now(), a.turn)
+	l.lists[a.pool].Refer(a.turn)
 }
 
 // meshView returns this node and all members.
@@ -102,15 +103,17 @@ func (l *Lines) refuse(a *applicant, view meshView, eligible func(rotunda.Member
 	defer l.mu.Unlock()
 	now, list := time.Now(), &l.lists[a.pool]
 	if now.Sub(l.readAt) >= vacanciesFor {
-		l.read(view())
-		l.readAt = now
+		self, members := view()
+		for p := range pools {
+			l.vacancies[p] = ranking.Vacancies(self, members, p.free)
+		}
+		l.self, l.readAt = self, now
 	}
 	all := l.vacancies[a.pool]
 	usable := slices.DeleteFunc(slices.Clone(all), func(v ranking.Vacancy) bool { return a.pinned || !eligible(v.Member) })
 	if !a.sentOn || a.turn.InLine() {
-		line := ranking.Line{Ahead: a.turn.MovableAhead, Here: list.Len(now), Elsewhere: l.elsewhere}
-		if nodes := ranking.Refer(l.self, usable, line, rand.IntN); nodes != nil {
-			list.Refer(now, a.turn)
+		if nodes := ranking.Refer(l.self, usable, a.turn.MovableAhead, rand.IntN); nodes != nil {
+			list.Refer(a.turn)
 			return nodes, nil
 		}
 	}
@@ -118,33 +121,23 @@ func (l *Lines) refuse(a *applicant, view meshView, eligible func(rotunda.Member
 		return nil, nil
 	}
 	if a.cdn != "" {
-		list.Refer(now, a.turn) // they may have waited while the CDN was unavailable
+		list.Refer(a.turn) // they may have waited while the CDN was unavailable
 		return nil, &whip.Waiting{CDN: a.cdn, Retry: cdnRetry}
 	}
-	position, retry := list.Wait(now, a.turn, a.pinned || len(usable) == 0 && len(all) > 0, l.elsewhere)
+	position, retry := list.Wait(now, a.turn, a.pinned || len(usable) == 0 && len(all) > 0)
 	l.publish(now)
 	return nil, &whip.Waiting{Position: position, Retry: retry, Repeated: a.turn.InLine()}
 }
 
-func placesOf(vacancies []ranking.Vacancy) (places int) {
-	for _, v := range vacancies {
-		places += v.Places
+// Observe frees the positions of a room's listeners when it ends. See rooms.Rooms.Observe.
+func (l *Lines) Observe(_ *rooms.Room, s *room.State) {
+	if s.Phase != room.Ended {
+		return
 	}
-	return places
-}
-
-// read notes the vacancies and the lines of the other nodes. The caller holds l.mu.
-func (l *Lines) read(self rotunda.Member, members []rotunda.Member) {
-	l.self, l.elsewhere = self, 0
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	for p := range pools {
-		before := placesOf(l.vacancies[p])
-		l.vacancies[p] = ranking.Vacancies(self, members, p.free)
-		l.lists[p].Taken(before - placesOf(l.vacancies[p]))
-	}
-	for _, m := range members {
-		if m.ID != self.ID && m.State.Up() {
-			l.elsewhere += int(m.Load.Waiting)
-		}
+		l.lists[p].RoomEnded(s.ID)
 	}
 }
 

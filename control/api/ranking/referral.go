@@ -24,27 +24,18 @@ func Vacancies(self rotunda.Member, members []rotunda.Member, free func(rotunda.
 	return all
 }
 
-// Line describes a listener's standing among all who wait in the mesh.
-type Line struct {
-	Ahead     int // earlier listeners at this node who have a claim to the vacancies
-	Here      int // listeners who wait at this node
-	Elsewhere int // listeners who wait at other nodes
-}
-
-// Refer returns the nodes for a listener whom this node cannot admit, or nil if the vacancies are needed for others. They must be
-// in the order of Vacancies.
+// Refer returns the nodes for a listener whom this node cannot admit, or nil if the vacancies are needed for the listeners ahead of them in this
+// node's line. The vacancies must be in the order of Vacancies.
 //
-// Every full node sees the same vacancies, so each takes a share in proportion to its line. The nearest places go to the front
-// of the lines. Among equally near nodes, the choice is random and weighted by their places, so that a crowd fills them evenly.
-func Refer(self rotunda.Member, vacancies []Vacancy, l Line, intN func(int) int) []EdgeEntry {
-	here := max(l.Here, l.Ahead, 1)
-	taken := l.Ahead * (here + l.Elsewhere) / here
+// The nearest places go to the front of the line. Among equally near nodes, the choice is random and weighted by their places, so that a crowd
+// fills them evenly. Other nodes refer listeners to the same places. A listener who finds them taken waits in line there.
+func Refer(self rotunda.Member, vacancies []Vacancy, ahead int, intN func(int) int) []EdgeEntry {
 	for first, end := 0, 0; first < len(vacancies); first = end {
 		places := 0
 		for ; end < len(vacancies) && nearness(self, vacancies[end].Member) == nearness(self, vacancies[first].Member); end++ {
 			places += vacancies[end].Places
 		}
-		if taken -= places; taken >= 0 {
+		if ahead -= places; ahead >= 0 {
 			continue
 		}
 		chosen := first

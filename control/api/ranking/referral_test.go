@@ -23,17 +23,15 @@ func TestRefer(t *testing.T) {
 	}
 	vacancies := Vacancies(self, members, func(l rotunda.Load) uint32 { return l.Free })
 	for name, c := range map[string]struct {
-		here, elsewhere int
-		want            map[rotunda.NodeID]int
+		here int
+		want map[rotunda.NodeID]int
 	}{
-		"the only line takes all places, the near ones first": {5000, 0, map[rotunda.NodeID]int{"small": 100, "large": 300, "far": 600}},
-		"a short line stays in the region":                    {200, 0, map[rotunda.NodeID]int{"small": 50, "large": 150}},
-		"a quarter of those who wait get a quarter":           {1000, 3000, map[rotunda.NodeID]int{"small": 25, "large": 75, "far": 150}},
-		"the shortest line gets one place":                    {2, 100_000, map[rotunda.NodeID]int{"large": 1}},
+		"a long line takes all places, the near ones first": {5000, map[rotunda.NodeID]int{"small": 100, "large": 300, "far": 600}},
+		"a short line stays in the region":                  {200, map[rotunda.NodeID]int{"small": 50, "large": 150}},
 	} {
 		got, total, wantTotal, random := map[rotunda.NodeID]int{}, 0, 0, rand.New(rand.NewPCG(1, 2))
 		for ahead := range c.here {
-			if nodes := Refer(self, vacancies, Line{ahead, c.here, c.elsewhere}, random.IntN); nodes != nil {
+			if nodes := Refer(self, vacancies, ahead, random.IntN); nodes != nil {
 				got[nodes[0].Node]++
 				total++
 			}

@@ -31,11 +31,8 @@ const (
 	addressLenMax = 1024
 
 	// A listener who does not ask again within 1.5 times their wait, plus lateMax, no longer holds up others. They keep their
-	// position for absentMax, because a phone may have been asleep.
+	// position for absentMax, because a phone may have been asleep. So does a user who was referred, because they may not reach that node.
 	lateMax, absentMax = 3 * time.Second, 2 * time.Minute
-	// A referred listener counts against the free places of other nodes until gossip shows a place as taken, and for at most reportLag.
-	// A user who cannot reach that node keeps their position here for returnMax.
-	reportLag, returnMax = 3 * time.Second, 30 * time.Second
 	// The positions of a list longer than frontLen are updated only this often. They are then too high, never too low.
 	recountEvery = 250 * time.Millisecond
 )
@@ -51,7 +48,7 @@ type Listener struct {
 type List struct {
 	entries   map[Listener][]*entry // by arrival; a user has one
 	order     []*entry              // by arrival; includes those who left since the last count
-	referrals []*entry              // in order, those whose place gossip has not shown yet; none is older than twice reportLag
+	ended     []rotunda.RoomID      // rooms that have ended since the last count
 	present   int                   // entries that hold up later ones, as of the last count
 	movable   int                   // entries that count against the free places of other nodes, as of the last count
 	countedAt time.Time
@@ -61,18 +58,14 @@ type List struct {
 type entry struct {
 	who                 Listener
 	ahead, movableAhead int
-	stays               bool      // the listener cannot use the free places of other nodes
-	removed             bool      // it is no longer in List.entries
-	referred            time.Time // zero while the listener waits here
-	arrived             bool      // gossip has shown the place that the listener was referred to as taken
+	stays               bool // the listener cannot use the free places of other nodes
+	removed             bool // it is no longer in List.entries
+	referred            bool // the listener was sent to another node or to the CDN
 
 	began, asked  time.Time // the first and the latest request
 	due, deadline time.Time // the earliest and the latest time of the next request
 	advanced      time.Time // when ahead last fell by a tenth
 	mark          int       // ahead at that time
-
-	firstAhead, firstElsewhere int // who waited here and at other nodes when the listener arrived
-	elsewhere                  int // the estimated number of those at other nodes who still wait
 }
 
 // Turn is a listener's standing at the time of one request.
@@ -115,10 +108,9 @@ func (l *List) find(now time.Time, who Listener) *entry {
 	return nil
 }
 
-// Wait adds a listener unless they are already waiting. stays says that they cannot use the free places of other nodes, and
-// elsewhere is how many wait at other nodes. It returns their estimated position in the whole mesh, counted from 1, and when they
-// should ask again. The position is 0 if the list is full.
-func (l *List) Wait(now time.Time, t Turn, stays bool, elsewhere int) (position int, retry time.Duration) {
+// Wait adds a listener unless they are already waiting. stays says that they cannot use the free places of other nodes.
+// It returns their position, counted from 1, and when they should ask again. The position is 0 if the list is full.
+func (l *List) Wait(now time.Time, t Turn, stays bool) (position int, retry time.Duration) {
 	e := t.entry
 	if own := l.entries[t.who]; t.who.User != "" && len(own) > 0 {
 		e = own[0] // the user's other device may have asked since
@@ -127,9 +119,9 @@ func (l *List) Wait(now time.Time, t Turn, stays bool, elsewhere int) (position 
 	case (e == nil || e.removed) && len(l.order) >= LenMax:
 		return 0, retryMax
 	case e == nil || e.removed:
-		e = l.add(now, t.who, elsewhere)
-	case !e.referred.IsZero():
-		e.referred, e.began = time.Time{}, now
+		e = l.add(now, t.who)
+	case e.referred:
+		e.referred, e.began = false, now
 		l.tally.begin(e)
 	}
 	if e.ahead < e.mark*9/10 {
@@ -139,19 +131,14 @@ func (l *List) Wait(now time.Time, t Turn, stays bool, elsewhere int) (position 
 	retry = max(retryMin+ahead*fastStep, min(now.Sub(e.advanced), ahead*step))
 	retry = min(retry, retryMax).Truncate(time.Second)
 	e.stays, e.due, e.deadline = stays, now.Add(retry*9/10), now.Add(retry*3/2+lateMax)
-	// All lines advance in proportion to their lengths.
-	e.elsewhere = min(e.elsewhere, elsewhere, (e.firstElsewhere*(e.ahead+1)+e.firstAhead)/(e.firstAhead+1))
-	return e.ahead + e.elsewhere + 1, retry
+	return e.ahead + 1, retry
 }
 
-func (l *List) add(now time.Time, who Listener, elsewhere int) *entry {
+func (l *List) add(now time.Time, who Listener) *entry {
 	if l.entries == nil {
 		l.entries = map[Listener][]*entry{}
 	}
-	e := &entry{
-		who: who, ahead: l.present, movableAhead: l.movable, began: now, asked: now, advanced: now, mark: l.present,
-		firstAhead: l.present, firstElsewhere: elsewhere, elsewhere: elsewhere,
-	}
+	e := &entry{who: who, ahead: l.present, movableAhead: l.movable, began: now, asked: now, advanced: now, mark: l.present}
 	l.entries[who], l.order = append(l.entries[who], e), append(l.order, e)
 	l.present, l.movable = l.present+1, l.movable+1
 	l.tally.begin(e)
@@ -161,7 +148,7 @@ func (l *List) add(now time.Time, who Listener, elsewhere int) *entry {
 // Admit removes a listener who has got a place. It does nothing if they were not waiting.
 func (l *List) Admit(t Turn) {
 	if e := t.entry; e != nil && !e.removed {
-		if e.referred.IsZero() {
+		if !e.referred {
 			l.tally.end(e, Entered)
 		}
 		l.remove(e)
@@ -169,27 +156,24 @@ func (l *List) Admit(t Turn) {
 }
 
 // Refer ends the wait of a listener who is sent to another node. It does nothing if they were not waiting.
-func (l *List) Refer(now time.Time, t Turn) {
+func (l *List) Refer(t Turn) {
 	e := t.entry
 	if e == nil || e.removed {
 		return
 	}
-	if e.referred.IsZero() {
+	if !e.referred {
 		l.tally.end(e, Referred)
 	}
-	l.referrals, e.arrived = append(l.referrals, e), false
-	if e.referred = now; e.who.User == "" { // another listener at the address would take the position
+	if e.referred = true; e.who.User == "" { // another listener at the address would take the position
 		l.remove(e)
 	}
 }
 
-// Taken notes that other nodes have reported n fewer free places. The n oldest referrals then no longer count against the rest.
-func (l *List) Taken(n int) {
-	n = min(max(n, 0), len(l.referrals))
-	for _, e := range l.referrals[:n] {
-		e.arrived = true
+// RoomEnded notes that the listeners who wait for a room will not ask again. From the next count, they no longer hold up others.
+func (l *List) RoomEnded(id rotunda.RoomID) {
+	if len(l.order) > 0 && !slices.Contains(l.ended, id) {
+		l.ended = append(l.ended, id)
 	}
-	l.referrals = slices.Delete(l.referrals, 0, n)
 }
 
 func (l *List) remove(e *entry) {
@@ -207,7 +191,7 @@ func (l *List) Len(now time.Time) int {
 
 // waits reports whether the listener is still retrying.
 func (e *entry) waits(now time.Time) bool {
-	return !e.removed && e.referred.IsZero() && !e.deadline.Before(now)
+	return !e.removed && !e.referred && !e.deadline.Before(now)
 }
 
 // count drops the listeners who have entered or given up, and updates the positions of the others.
@@ -215,31 +199,29 @@ func (l *List) count(now time.Time) {
 	if len(l.order) > frontLen && now.Sub(l.countedAt) < recountEvery {
 		return
 	}
-	kept, forgotten, reported, settled := l.order[:0], now.Add(-absentMax), now.Add(-reportLag), now.Add(-returnMax)
+	kept, forgotten := l.order[:0], now.Add(-absentMax)
 	l.present, l.movable, l.countedAt = 0, 0, now
-	l.referrals = slices.DeleteFunc(l.referrals, func(e *entry) bool { return e.referred.Before(reported.Add(-reportLag)) })
 	for _, e := range l.order {
-		underWay := e.referred.After(reported) && !e.arrived
-		switch {
-		case e.removed:
-		case e.referred.IsZero() && e.deadline.Before(forgotten):
-			l.tally.end(e, Left)
-			l.remove(e)
-		case !e.referred.IsZero() && e.referred.Before(settled):
+		if e.waits(now) && slices.Contains(l.ended, e.who.Room) {
+			e.deadline = now.Add(-1)
+		}
+		if !e.removed && e.deadline.Before(forgotten) {
+			if !e.referred {
+				l.tally.end(e, Left)
+			}
 			l.remove(e)
 		}
-		if e.removed && !underWay {
+		if e.removed {
 			continue
 		}
 		e.ahead, e.movableAhead, kept = l.present, l.movable, append(kept, e)
-		waits := e.waits(now)
-		if waits {
+		if e.waits(now) {
 			l.present++
-		}
-		if waits && !e.stays || underWay {
-			l.movable++
+			if !e.stays {
+				l.movable++
+			}
 		}
 	}
 	clear(l.order[len(kept):])
-	l.order = kept
+	l.order, l.ended = kept, nil
 }

@@ -1,8 +1,8 @@
 package waitlist
 
 import (
-	"maps"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strconv"
 	"testing"
@@ -25,7 +25,7 @@ func (l *users) mayEnter(now time.Time, user string, free int) bool {
 }
 
 func (l *users) wait(now time.Time, user string) (position int, retry time.Duration) {
-	return l.Wait(now, l.ask(now, user), false, 0)
+	return l.Wait(now, l.ask(now, user), false)
 }
 
 func (l *users) admit(now time.Time, user string) { l.Admit(l.ask(now, user)) }
@@ -141,7 +141,7 @@ func TestAnonymousListenersAtOneAddressEachHaveAPosition(t *testing.T) {
 	round := func(now time.Time, listeners int) {
 		t.Helper()
 		for i := range listeners {
-			if position, _ := l.Wait(now, l.Ask(now, who), false, 0); position != i+1 {
+			if position, _ := l.Wait(now, l.Ask(now, who), false); position != i+1 {
 				t.Fatalf("after %v, listener %d is number %d", now.Sub(noon), i+1, position)
 			}
 		}
@@ -154,43 +154,40 @@ func TestAnonymousListenersAtOneAddressEachHaveAPosition(t *testing.T) {
 		t.Errorf("%d listeners wait after ten of thirty have left", n)
 	}
 	for range 2 * addressLenMax {
-		l.Wait(end, l.Ask(end, who), false, 0)
+		l.Wait(end, l.Ask(end, who), false)
 	}
 	if n := len(l.order); n != addressLenMax {
 		t.Errorf("one address has taken %d positions", n)
 	}
 }
 
-func TestReferralsCountAgainstOtherNodesPlaces(t *testing.T) {
+func TestReferrals(t *testing.T) {
 	var l users
-	l.Wait(noon, l.ask(noon, "pinned"), true, 0)
+	l.Wait(noon, l.ask(noon, "pinned"), true)
 	l.wait(noon, "ada")
 	l.wait(noon, "bob")
 	if ahead := l.ask(noon, "ada").MovableAhead; ahead != 0 {
 		t.Errorf("%d listeners come before Ada for another node, although the first cannot go there", ahead)
 	}
-	l.Refer(noon, l.ask(noon, "ada"))
-	if ahead, n := l.ask(noon, "bob").MovableAhead, l.Len(noon); ahead != 1 || n != 2 {
-		t.Errorf("while Ada is under way, %d come before Bob and %d wait; want 1 and 2", ahead, n)
+	l.Refer(l.ask(noon, "ada"))
+	if ahead, n := l.ask(noon, "bob").MovableAhead, l.Len(noon); ahead != 0 || n != 2 {
+		t.Errorf("after Ada was referred, %d come before Bob and %d wait; want 0 and 2", ahead, n)
 	}
-	later := noon.Add(reportLag)
-	if ahead := l.ask(later, "bob").MovableAhead; ahead != 0 {
-		t.Errorf("%d come before Bob after gossip has had time to report Ada's place", ahead)
-	}
-	if position, _ := l.wait(later, "ada"); position != 2 {
+	if position, _ := l.wait(noon.Add(4*time.Second), "ada"); position != 2 {
 		t.Errorf("Ada could not reach the other node, and returns as number %d, want 2", position)
 	}
 }
 
-func TestPositionsIncludeEarlierListenersAtOtherNodes(t *testing.T) {
+func TestAnEndedRoomHoldsUpNobody(t *testing.T) {
 	var l users
-	for _, step := range []struct {
-		user            string
-		elsewhere, want int
-	}{{"ada", 0, 1}, {"bob", 10, 12}, {"ada", 50, 1}, {"bob", 50, 12}, {"bob", 4, 6}, {"bob", 50, 6}} {
-		if position, _ := l.Wait(noon, l.ask(noon, step.user), false, step.elsewhere); position != step.want {
-			t.Errorf("with %d waiting elsewhere, %s is number %d, want %d", step.elsewhere, step.user, position, step.want)
-		}
+	other := Listener{Room: "other", User: "ada"}
+	for i := range 1000 {
+		l.wait(noon, strconv.Itoa(i))
+	}
+	l.Wait(noon, l.Ask(noon, other), false)
+	l.RoomEnded("room")
+	if now := noon.Add(recountEvery); !l.Ask(now, other).MayEnter(1) || l.Len(now) != 1 {
+		t.Errorf("%d listeners wait after the room of all but one has ended", l.Len(now))
 	}
 }
 
@@ -202,33 +199,18 @@ func TestReport(t *testing.T) {
 	check := func(now time.Time, want Waits, wantEnded ...Ended) {
 		t.Helper()
 		byRoom := map[rotunda.RoomID]Waits{}
-		if ended := l.Report(now, byRoom); !maps.Equal(byRoom, map[rotunda.RoomID]Waits{"room": want}) || !slices.Equal(ended, wantEnded) {
+		if ended := l.Report(now, byRoom); !reflect.DeepEqual(byRoom, map[rotunda.RoomID]Waits{"room": want}) || !slices.Equal(ended, wantEnded) {
 			t.Errorf("after %v: %+v and %+v, want %+v and %+v", now.Sub(noon), byRoom, ended, want, wantEnded)
 		}
 	}
-	check(noon.Add(time.Second), Waits{Now: 4, Began: 4, Longest: time.Second})
+	ended := func(user rotunda.UserID, o Outcome, seconds time.Duration) Ended {
+		return Ended{Listener{Room: "room", User: user}, o, seconds * time.Second}
+	}
+	check(noon.Add(time.Second), Waits{Now: 4, Began: []rotunda.UserID{"ada", "bob", "cyd", "dee"}, Longest: time.Second})
 	now := noon.Add(4 * time.Second)
 	l.admit(now, "ada")
-	l.Refer(now, l.ask(now, "bob"))
+	l.Refer(l.ask(now, "bob"))
 	l.wait(now, "cyd")
-	check(now, Waits{Now: 2, Longest: 4 * time.Second}, Ended{"room", Entered, 4 * time.Second}, Ended{"room", Referred, 4 * time.Second})
-	check(now.Add(time.Hour), Waits{Left: 2, Longest: 4 * time.Second}, Ended{"room", Left, 4 * time.Second}, Ended{"room", Left, 0})
-}
-
-// A referral must not count twice: as on its way, and as a place that the other node reports as taken.
-func TestAReferralCountsUntilItsPlaceIsTaken(t *testing.T) {
-	var l List
-	now := time.Unix(1e9, 0)
-	ask := func(user rotunda.UserID) Turn { return l.Ask(now, Listener{Room: "r", User: user}) }
-	for _, user := range []rotunda.UserID{"a", "b", "c"} {
-		l.Wait(now, ask(user), false, 0)
-	}
-	l.Refer(now, ask("a"))
-	l.Refer(now, ask("b"))
-	for _, want := range []int{2, 1, 0, 0} {
-		if got := ask("c").MovableAhead; got != want {
-			t.Errorf("%d listeners have a claim before c, want %d", got, want)
-		}
-		l.Taken(1)
-	}
+	check(now, Waits{Now: 2, Longest: 4 * time.Second}, ended("ada", Entered, 4), ended("bob", Referred, 4))
+	check(now.Add(time.Hour), Waits{Left: []rotunda.UserID{"cyd", "dee"}, Longest: 4 * time.Second}, ended("cyd", Left, 4), ended("dee", Left, 0))
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// PositionHeader tells a listener their estimated position among all who wait for a place in the mesh.
+// PositionHeader tells a listener their position in this node's line.
 const PositionHeader = "Rotunda-Position"
 
 // cdnHeader has the base URL of the CDN through which a listener can hear the room instead of waiting.

@@ -1,31 +1,31 @@
 package audience
 
 import (
+	"cmp"
 	"context"
-	"math/rand/v2"
+	"crypto/rand"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"rotunda/cascade"
+	"rotunda"
 	"rotunda/control/room"
 	"rotunda/node/rooms/presence"
 )
 
-// Waiting describes the listeners who wait for a place in a room on this node.
+// Waiting describes the listeners who wait for a room on this node. It has the fields of waitlist.Waits.
 type Waiting struct {
-	Now     int           // listeners in line
-	Began   int           // waits that have begun since the last call
-	Left    int           // listeners who have given up since the last call
-	Longest time.Duration // the longest wait among those in line and those that have ended since the last call
+	Now         int
+	Began, Left []rotunda.UserID
+	Longest     time.Duration
 }
 
-// lines holds this node's waiting line for a room, and its copy of all nodes' counters. The home exchanges the counters in
+// lines holds this node's waiting line for a room, and its copy of all nodes' waits. The home exchanges the waits in
 // the same way as the tally, but only while the aggregate shows that they change. The zero value is empty.
 type lines struct {
-	mu      sync.Mutex // guards id, waiting and all; no other lock is taken while it is held
-	id      presence.LineID
+	mu      sync.Mutex // guards waiting, changes and all; no other lock is taken while it is held
 	waiting int
+	changes int // how often this node has added to all
 	all     presence.Waits
 
 	synced     atomic.Int64 // the aggregate's WaitChanges at the last exchange that brought nothing new
@@ -35,29 +35,33 @@ type lines struct {
 
 // SetWaiting records the state of this node's line.
 func (a *Room) SetWaiting(w Waiting) {
+	own := presence.Waits{Waited: sketchOf(w.Began), Left: sketchOf(w.Left), LongestSeconds: int(w.Longest.Round(time.Second).Seconds())}
 	l := &a.lines
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.id == 0 {
-		l.id = presence.LineID(rand.Uint64() | 1)
+	changed := len(w.Began)+len(w.Left) > 0 || own.LongestSeconds > l.all.LongestSeconds
+	if changed {
+		l.all, l.changes = l.all.Merge(own), l.changes+1
 	}
-	was := l.all[l.id]
-	own := presence.Line{Began: was.Began + w.Began, Left: was.Left + w.Left, LongestSeconds: max(was.LongestSeconds, int(w.Longest.Round(time.Second).Seconds()))}
-	if own != was {
-		l.all = l.all.Merge(presence.Waits{l.id: own})
-	}
-	if own != was || w.Now != l.waiting {
+	if changed || w.Now != l.waiting {
 		l.waiting = w.Now
 		a.dirty.Store(true)
 	}
+}
+
+// sketchOf counts each anonymous listener as another user.
+func sketchOf(users []rotunda.UserID) (s presence.Sketch) {
+	for _, u := range users {
+		s = s.With(cmp.Or(u, rotunda.UserID(rand.Text())))
+	}
+	return s
 }
 
 // report returns this node's share of the aggregate's InLine and WaitChanges.
 func (l *lines) report() (inLine, changes int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	own := l.all[l.id]
-	return l.waiting, own.Began + own.Left + own.LongestSeconds
+	return l.waiting, l.changes
 }
 
 func (l *lines) current() presence.Waits {
@@ -66,7 +70,7 @@ func (l *lines) current() presence.Waits {
 	return l.all
 }
 
-// merge adds the encoded counters from another node. It reports whether b had that format.
+// merge adds the encoded waits from another node. It reports whether b had that format.
 func (l *lines) merge(b []byte) bool {
 	other, err := presence.DecodeWaits(b)
 	if err != nil {
@@ -78,37 +82,21 @@ func (l *lines) merge(b []byte) bool {
 	return true
 }
 
-// answer merges the counters in a query, and returns those that the query lacks. ok is false for a query of another kind.
-func (l *lines) answer(question []byte) (answer []byte, ok bool) {
-	asked, err := presence.DecodeWaits(question)
-	if err != nil {
-		return nil, false
-	}
-	l.merge(question)
-	newer := presence.Waits{}
-	for id, line := range l.current() {
-		if line != asked[id] {
-			newer[id] = line
-		}
-	}
-	return newer.Encode(cascade.AnswerMax), true
-}
-
 func (l *lines) totals() room.Waits {
-	sum := l.current().Total()
-	return room.Waits{Waited: sum.Began, GaveUp: sum.Left, Longest: room.Seconds(sum.LongestSeconds)}
+	all := l.current()
+	return room.Waits{Waited: all.Waited.Count(), GaveUp: min(all.Left.Count(), all.Waited.Count()), Longest: room.Seconds(all.LongestSeconds)}
 }
 
-// queryWaits exchanges counters with all nodes. It reports whether all answered, and none had anything new.
+// queryWaits exchanges the waits with all nodes. It reports whether all answered, and none had anything new.
 func (a *Room) queryWaits(ctx context.Context) (settled bool) {
-	answer, complete := a.Query(ctx, a.lines.current().Encode(cascade.AskMax))
-	before := a.lines.current().Total()
+	before := a.lines.totals()
+	answer, complete := a.Query(ctx, a.lines.current().Encode())
 	a.lines.merge(answer)
-	return complete && a.lines.current().Total() == before
+	return complete && a.lines.totals() == before
 }
 
-// exchangeWaits starts an exchange of counters if this node is the room's home and one is due. It repeats the exchange until
-// nothing is new, so that the other nodes have the final counters too.
+// exchangeWaits starts an exchange of waits if this node is the room's home and one is due. It repeats the exchange until
+// nothing is new, so that the other nodes have the final waits too.
 func (a *Room) exchangeWaits(now time.Time) {
 	l := &a.lines
 	if now.Sub(l.checked) < tallyEvery || l.exchanging.Load() {

@@ -13,7 +13,7 @@ import (
 )
 
 // answer handles another node's query about the room: a page of local listeners, a search for given users, the
-// tally of users, the counters of waits, or a query for the server.
+// tally of users, the waits, or a query for the server.
 func (a *Room) answer(question []byte) []byte {
 	if answer, ok := a.server.Answer(question); ok {
 		return answer
@@ -21,8 +21,8 @@ func (a *Room) answer(question []byte) []byte {
 	if a.tally.merge(question) {
 		return a.tally.current().Encode()
 	}
-	if answer, ok := a.lines.answer(question); ok {
-		return answer
+	if a.lines.merge(question) {
+		return a.lines.current().Encode()
 	}
 	q, err := presence.DecodeQuestion(question)
 	if err != nil {

@@ -156,7 +156,7 @@ func JoinAnswers(question []byte, parts [][]byte) (answer []byte, ok bool) {
 		return presence.JoinTallies(parts)
 	}
 	if len(question) > 0 && question[0] == presence.WaitsKind {
-		return presence.JoinWaits(parts, cascade.AnswerMax)
+		return presence.JoinWaits(parts)
 	}
 	return presence.Join(question, parts)
 }

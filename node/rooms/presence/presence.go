@@ -55,7 +55,7 @@ type Summary struct {
 	Questions   int            `json:"questions"` // unanswered questions
 	InLine      int            `json:"inLine"`    // listeners who wait for a place on a full node
 	HLS         int            `json:"hls"`       // those of Listeners who hear HLS segments
-	WaitChanges int            `json:"-"`         // grows whenever a node's Line does
+	WaitChanges int            `json:"-"`         // grows whenever a node adds to its Waits
 	Reactions   map[string]int `json:"reactions"` // of the last seconds, by emoji; nil: none
 	Counts      map[string]int `json:"-"`         // the features' named counts, which no client receives
 	PoorUplinks []rotunda.SSRC `json:"poorUplinks"`

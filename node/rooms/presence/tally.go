@@ -64,13 +64,12 @@ func (t Tally) Merge(other Tally) Tally {
 }
 
 // Encode returns the tally in the format described at TallyKind.
-func (t Tally) Encode() []byte {
-	b := []byte{TallyKind}
-	for _, s := range []Sketch{t.Attended, t.Reacted} {
-		b = append(b, byte(len(s)))
-		for _, h := range s {
-			b = binary.BigEndian.AppendUint32(b, h)
-		}
+func (t Tally) Encode() []byte { return t.Reacted.appendTo(t.Attended.appendTo([]byte{TallyKind})) }
+
+func (s Sketch) appendTo(b []byte) []byte {
+	b = append(b, byte(len(s)))
+	for _, h := range s {
+		b = binary.BigEndian.AppendUint32(b, h)
 	}
 	return b
 }

@@ -1,26 +1,44 @@
 package presence_test
 
 import (
-	"maps"
+	"bytes"
+	"strconv"
 	"testing"
 
+	"rotunda"
+	"rotunda/cascade/wire"
 	"rotunda/node/rooms/presence"
 )
 
-func TestWaitsCountEachLineOnce(t *testing.T) {
-	earlier := presence.Waits{1: {Began: 5, Left: 1, LongestSeconds: 10}, 2: {Began: 300, LongestSeconds: 200}}
-	later := presence.Waits{1: {Began: 8, Left: 2, LongestSeconds: 30}}
-	answer, ok := presence.JoinWaits([][]byte{later.Encode(100), nil, earlier.Encode(100), later.Encode(100)}, 100)
-	all, err := presence.DecodeWaits(answer)
-	if want := (presence.Line{Began: 308, Left: 2, LongestSeconds: 200}); !ok || err != nil || all.Total() != want {
-		t.Errorf("total = %+v, %t, %v; want %+v", all.Total(), ok, err, want)
+func users(from, to int) (s presence.Sketch) {
+	for i := from; i < to; i++ {
+		s = s.With(rotunda.UserID(strconv.Itoa(i)))
 	}
-	if some, err := presence.DecodeWaits(all.Encode(20)); err != nil || !maps.Equal(some, presence.Waits{2: all[2]}) {
-		t.Errorf("20 bytes hold %v, %v; want only the longest line", some, err)
+	return s
+}
+
+func TestWaitsCountEachUserOnce(t *testing.T) {
+	here := presence.Waits{Waited: users(0, 8), Left: users(0, 2), LongestSeconds: 30}.Encode()
+	there := presence.Waits{Waited: users(5, 12), Left: users(1, 2), LongestSeconds: 200}.Encode()
+	joined, ok := presence.JoinWaits([][]byte{here, nil, there, here})
+	if w, err := presence.DecodeWaits(joined); !ok || err != nil || w.Waited.Count() != 12 || w.Left.Count() != 2 || w.LongestSeconds != 200 {
+		t.Errorf("got %+v, %t and %v, want 12 users, 2 who left, and 200 s", w, ok, err)
 	}
-	for _, malformed := range [][]byte{nil, {presence.TallyKind}, answer[:5], answer[:len(answer)-1]} {
-		if _, err := presence.DecodeWaits(malformed); err == nil {
-			t.Errorf("% x was accepted", malformed)
+	if _, ok := presence.JoinWaits([][]byte{here, there[1:]}); ok {
+		t.Error("a malformed part is accepted")
+	}
+	if size := len(presence.Waits{Waited: users(0, 999), Left: users(0, 999), LongestSeconds: 1 << 40}.Encode()); size > wire.AskMax {
+		t.Errorf("full waits have %d bytes, more than a query may", size)
+	}
+}
+
+func FuzzDecodeWaits(f *testing.F) {
+	f.Add(presence.Waits{Waited: users(0, 3), Left: users(0, 1), LongestSeconds: 300}.Encode())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if w, err := presence.DecodeWaits(b); err == nil {
+			if again, err := presence.DecodeWaits(w.Encode()); err != nil || !bytes.Equal(again.Merge(w).Encode(), w.Encode()) {
+				t.Errorf("%+v is decoded again as %+v, %v", w, again, err)
+			}
 		}
-	}
+	})
 }
