@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"sync"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"rotunda/client/api"
 	"rotunda/client/liveness"
 	"rotunda/client/rtc"
+	"rotunda/node/media/whip"
 )
 
 const (
@@ -230,6 +232,7 @@ func (c *reconnector) open(ctx context.Context, now time.Time) {
 		base = l.route.base()
 	}
 	nodes := slices.DeleteFunc(l.route.candidates(l.edges), func(n liveness.Node) bool { return n.Base != here && now.Before(c.bad[n.Base]) })
+	session := path.Base(c.cur.player.SessionURL())
 	again := c.reason == lost || c.tries > 0 // the node may have restarted and forgotten this session
 	go func() {
 		if base == "" {
@@ -242,7 +245,11 @@ func (c *reconnector) open(ctx context.Context, now time.Time) {
 			c.openings <- opened{err: errNoNode}
 			return
 		}
-		h, err := l.open(ctx, attempt{base: base, query: sessionQuery(pinned, why, here, base), within: nextSessionMax})
+		query := sessionQuery(pinned, why, here, base)
+		if base == here {
+			query.Set(whip.ReplacesParameter, session) // keeps the place on a full node
+		}
+		h, err := l.open(ctx, attempt{base: base, query: query, within: nextSessionMax})
 		c.openings <- opened{base, h, err}
 	}()
 }

@@ -194,6 +194,8 @@ func (a *Router) documentMedia() {
 		{"whep", "Listening", "WHEP", "Receives the room's audio. It needs no token, except in a private room.", []*huma.Param{parameter("pass", "query", "The pass from the stay event, for rejoining a locked room.", ""), language,
 			parameter("wait", "query", "Connect to a scheduled room, and receive its audio once it starts. Without it, the response is 409 not-live.", "true"),
 			parameter("save-data", "query", "Select the low-bitrate rendition.", "true"),
+			parameter("replaces", "query", "The last path segment of the URL of the user's open session on this node. If the node is full, the new session "+
+				"takes over its place.", "9f86d081884c7d659a2feaa0c55ad015"),
 			parameter("sent-on", "query", "Another node has referred the client. If this one is full too, the client gets a position in its line before the next referral.", "true"),
 			parameter("overflow", "query", "The client can play HLS segments. If the mesh is full and has a CDN for the room, the response is 503 with "+
 				"the header Rotunda-CDN, and the client gets no position in line.", "true"),
@@ -228,6 +230,8 @@ func (a *Router) documentMedia() {
 		OperationID: "streamRoom", Method: http.MethodGet, Path: "/v1/rooms/{room}/listen.opus", Summary: "Listen over HTTP",
 		Description: "A continuous Ogg Opus stream for any media player, delayed by a few seconds. A private room requires the token or key parameter.", Parameters: append(placement(), language,
 			parameter("token", "query", "The user's token, for players that send no headers.", ""),
+			parameter("place", "query", "A random key of 16 to 64 characters. At a full node, a later request with the same key takes over this stream's "+
+				"place, and ends it.", "3f9c1e7a52d04b68"),
 			parameter("unpadded", "query", "Send no padding. This saves most of the bytes, but players that buffer by bytes start much later.", "true")),
 		Responses: map[string]*huma.Response{"200": {Description: "The stream.", Content: content("audio/ogg")}, "307": redirect},
 	}, true, http.StatusConflict, http.StatusServiceUnavailable)

@@ -36,13 +36,19 @@ func (s *Server) Places() (limit, free int) {
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return limit, max(0, limit-(len(s.sessions)-s.speakers))
+	return limit, max(0, limit-s.placesTaken())
 }
+
+// placesTaken returns the number of places that listeners hold. The caller holds s.mu.
+func (s *Server) placesTaken() int { return len(s.sessions) - s.speakers - len(s.overlaps)/2 }
 
 // withinLimits returns how many more listeners the limits allow. The caller holds s.mu.
 func (s *Server) withinLimits() int {
-	return max(0, min(s.listenersLimit()-(len(s.sessions)-s.speakers), pendingMax-int(s.pending.Load())))
+	return max(0, min(s.listenersLimit()-s.placesTaken(), pendingMax-int(s.pending.Load())))
 }
+
+func (s *Server) admitListener(n *Session) error { return s.admit(n, false) }
+func (s *Server) admitReserved(n *Session) error { return s.admit(n, true) }
 
 // admit adds a session if the limits allow it. An overloaded node refuses listeners but still admits speakers and
 // reserved sessions, because the room depends on them.
@@ -57,17 +63,22 @@ func (s *Server) admit(n *Session, reserved bool) error {
 		return ErrClosed
 	case n.mic != nil && s.speakers >= int(s.speakersMax.Load()):
 		return ErrBusy
-	case n.mic == nil && len(s.sessions)-s.speakers >= int(s.listenersMax.Load())+ShowReserve, !reserved && s.withinLimits() == 0:
+	case n.mic == nil && s.placesTaken() >= int(s.listenersMax.Load())+ShowReserve, !reserved && s.withinLimits() == 0:
 		return ErrBusy
 	}
 	if n.mic != nil {
 		s.assignWorker(n)
 		s.speakers++
 	}
+	s.add(n)
+	return nil
+}
+
+// add enters an admitted session into the tables. The caller holds s.mu.
+func (s *Server) add(n *Session) {
 	s.sessions[n] = struct{}{}
 	s.byFragment[n.fragment] = n
 	s.pending.Add(1)
-	return nil
 }
 
 // Utilization holds the used shares of a server's resources, from 0 to 1.
@@ -80,7 +91,7 @@ type Utilization struct {
 // Utilization returns the server's utilization in the last second.
 func (s *Server) Utilization() Utilization {
 	s.mu.RLock()
-	listeners, speakers := len(s.sessions)-s.speakers, s.speakers
+	listeners, speakers := s.placesTaken(), s.speakers
 	s.mu.RUnlock()
 	places := max(float64(listeners)/float64(max(s.listenersLimit(), 1)), float64(speakers)/float64(max(s.speakersMax.Load(), 1)))
 	return Utilization{Loop: float64(s.loop.Load()) / 1000, Bandwidth: s.Uplink().Utilization, Places: min(places, 1)}

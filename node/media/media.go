@@ -162,7 +162,8 @@ type Server struct {
 	byFragment map[string]*Session
 	byAddress  map[netip.AddrPort]*Session
 	sessions   map[*Session]struct{}
-	speakers   int // number of sessions that send audio
+	overlaps   map[*Session]*overlap // by both of their sessions
+	speakers   int                   // number of sessions that send audio
 	closed     bool
 }
 
@@ -181,7 +182,7 @@ func New(cfg Config) (*Server, error) {
 	s := &Server{
 		clock: newMonotonic(), metrics: cfg.Metrics, outcomes: cfg.Outcomes, joined: cfg.Joined,
 		logger: cfg.Logger, watchdog: cfg.Watchdog, socket: sock, newTranscoder: cfg.NewTranscoder, portCheckPassword: rand.Text(),
-		byFragment: map[string]*Session{}, byAddress: map[netip.AddrPort]*Session{}, sessions: map[*Session]struct{}{},
+		byFragment: map[string]*Session{}, byAddress: map[netip.AddrPort]*Session{}, sessions: map[*Session]struct{}{}, overlaps: map[*Session]*overlap{},
 	}
 	s.addresses.Store(&cfg.Addresses)
 	s.OfferTCP(nil)
@@ -393,6 +394,7 @@ func (s *Server) remove(n *Session) {
 		return
 	}
 	delete(s.sessions, n)
+	s.endOverlap(n)
 	if n.mic != nil {
 		s.speakers--
 	}

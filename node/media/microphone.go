@@ -81,7 +81,7 @@ func (s *Server) Publish(_ context.Context, offer string, sink ingest.PacketWrit
 	m := new(microphone)
 	m.repair.Out = sink
 	m.forwarder, _ = sink.(Forwarder)
-	return s.open(s.publishers, offer, m, true)
+	return s.open(s.publishers, offer, m, s.admitReserved)
 }
 
 // PoorUplink reports whether the session sends audio over a poor connection; see ingest.Quality.

@@ -52,6 +52,7 @@ type Session struct {
 	addresses   []netip.AddrPort // proved ones, the newest last; guarded by Server.mu
 	client      string           // the address in the request, until the session connects; guarded by Server.mu
 	counts      bool             // see CountJoin; guarded by Server.mu
+	displaced   bool             // it has lost its place to a replacement, and is being closed; guarded by Server.mu
 	wasUp       bool             // no longer pending; guarded by Server.mu
 
 	mu        sync.Mutex // guards what follows
@@ -126,16 +127,16 @@ var (
 // ctx bounds the negotiation, not the session. An error wraps ErrOffer if the offer is at fault; after ErrBusy or ErrClosed no
 // other offer would help.
 func (s *Server) Play(_ context.Context, room *Room, offer string) (*Session, string, error) {
-	return s.open(room, offer, nil, false)
+	return s.open(room, offer, nil, s.admitListener)
 }
 
 // PlayReserved is like Play for a user who runs the show. A full node still admits ShowReserve such sessions.
 func (s *Server) PlayReserved(_ context.Context, room *Room, offer string) (*Session, string, error) {
-	return s.open(room, offer, nil, true)
+	return s.open(room, offer, nil, s.admitReserved)
 }
 
-// open answers an offer. With a microphone, the client sends audio.
-func (s *Server) open(room *Room, offer string, mic *microphone, reserved bool) (*Session, string, error) {
+// open answers an offer. With a microphone, the client sends audio. admit gives the session a place.
+func (s *Server) open(room *Room, offer string, mic *microphone, admit func(*Session) error) (*Session, string, error) {
 	facts, err := readOffer(offer, mic != nil)
 	if err != nil {
 		return nil, "", err
@@ -168,7 +169,7 @@ func (s *Server) open(room *Room, offer string, mic *microphone, reserved bool) 
 		return nil, "", fmt.Errorf("%w: %v", ErrOffer, err)
 	}
 	n.handshake = newHandshake(n, cert, facts.fingerprint, facts.passive)
-	if err := s.admit(n, reserved); err != nil {
+	if err := admit(n); err != nil {
 		return nil, "", err
 	}
 	n.shard.sessions.Add(1)

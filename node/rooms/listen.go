@@ -52,6 +52,8 @@ type StreamOptions struct {
 	Unpadded bool
 	// OutOfTurn says that other listeners have waited longer for the free places.
 	OutOfTurn bool
+	// Replaces says that the caller ends another stream as soon as this one is open, so it needs no free place.
+	Replaces bool
 }
 
 // Listen opens a room's program as an HTTP stream. The holder in q appears in the list of listeners and the attendance, and
@@ -90,8 +92,12 @@ func (rs *Rooms) playersLimit(state *room.State, h access.Holder) int {
 }
 
 // reservePlayer counts an HTTP stream against the limit. Unless it fails, the caller must decrement rs.sessions.players at the end.
-func (rs *Rooms) reservePlayer(state *room.State, h access.Holder, outOfTurn bool) error {
-	if outOfTurn && !h.RunsShow(state) {
+func (rs *Rooms) reservePlayer(state *room.State, h access.Holder, o StreamOptions) error {
+	if o.Replaces {
+		rs.sessions.players.Add(1)
+		return nil
+	}
+	if o.OutOfTurn && !h.RunsShow(state) {
 		return ErrNoPlayerPlace
 	}
 	sockets, _ := rs.sockets.counts()
@@ -115,7 +121,7 @@ func (rs *Rooms) joinStream(ctx context.Context, r *server, o StreamOptions, q a
 	if err != nil {
 		return nil, err
 	}
-	if err := rs.reservePlayer(state, q.Holder, o.OutOfTurn); err != nil {
+	if err := rs.reservePlayer(state, q.Holder, o); err != nil {
 		return nil, err
 	}
 	s := r.broadcast(d, o.Unpadded).Player()

@@ -118,7 +118,7 @@ func mediaError(err error) error {
 // queue, so that they hear the host introduce them. At most callersMax sessions have such a place.
 const callersAhead, callersMax = 3, media.ShowReserve / 4
 
-// takePlace answers a listener's offer, with a place from the reserve if they are entitled to one.
+// takePlace answers a listener's offer, with the place of the session that it replaces, or one from the reserve, if no other is free.
 func (rs *Rooms) takePlace(ctx context.Context, r *server, d *delivery, q whip.Request) (s *media.Session, answer string, err error) {
 	state, err := r.current(ctx)
 	if err != nil {
@@ -129,6 +129,9 @@ func (rs *Rooms) takePlace(ctx context.Context, r *server, d *delivery, q whip.R
 	}
 	if err = media.ErrBusy; !q.OutOfTurn {
 		s, answer, err = rs.cfg.Media.Play(ctx, d.fan, q.Offer)
+	}
+	if old := mediaSessionOf(q.Replaced); old != nil && errors.Is(err, media.ErrBusy) {
+		s, answer, err = rs.cfg.Media.Replace(ctx, d.fan, q.Offer, old)
 	}
 	if position := state.QueuePosition(q.Claims.User); !errors.Is(err, media.ErrBusy) || !q.Overflow || position == 0 || position > callersAhead {
 		return s, answer, err
@@ -143,6 +146,15 @@ func (rs *Rooms) takePlace(ctx context.Context, r *server, d *delivery, q whip.R
 	}
 	s.AfterDone(release)
 	return s, answer, nil
+}
+
+// mediaSessionOf returns the media session behind a result of openPlayer, or nil for nil.
+func mediaSessionOf(s whip.Session) *media.Session {
+	if held, ok := s.(*heldSession); ok {
+		return held.Session
+	}
+	plain, _ := s.(*media.Session)
+	return plain
 }
 
 // openPlayer opens a session that receives audio.

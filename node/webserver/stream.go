@@ -49,6 +49,7 @@ func (s *server) serveStream(w http.ResponseWriter, r *http.Request) {
 	if options.Unpadded {
 		kind = httpstream.Plain
 	}
+	defer s.places.add(placeKeyOf(r), stream)()
 	opened := time.Now()
 	reason := stream.Serve(r.Context(), w, kind)
 	s.Logger.Info("media session ended", "kind", "stream", "room", id, "reason", reason, "duration", time.Since(opened).Round(time.Second))
@@ -86,6 +87,9 @@ func (s *server) awaitStream(r *http.Request, id rotunda.RoomID, o rooms.StreamO
 		s.Lines.ask(a)
 		o.OutOfTurn = !a.turn.MayEnter(s.Rooms.FreePlayers())
 		stream, err = s.openStream(ctx, id, o, h)
+		if errors.Is(err, rooms.ErrNoPlayerPlace) {
+			stream, err = s.replaceStream(r, id, o, h)
+		}
 		if err == nil {
 			s.Lines.admit(a)
 			return stream, "", nil
@@ -112,6 +116,20 @@ func (s *server) awaitStream(r *http.Request, id rotunda.RoomID, o rooms.StreamO
 		}
 	}
 	return nil, base, err
+}
+
+// replaceStream opens the stream at the place that the request names, and ends the stream that had it.
+func (s *server) replaceStream(r *http.Request, id rotunda.RoomID, o rooms.StreamOptions, h access.Holder) (*httpstream.Stream, error) {
+	old := s.places.take(placeKeyOf(r))
+	if old == nil {
+		return nil, rooms.ErrNoPlayerPlace
+	}
+	o.Replaces = true
+	stream, err := s.openStream(r.Context(), id, o, h)
+	if err == nil {
+		old.Close()
+	}
+	return stream, err
 }
 
 // openStream makes one attempt to open the stream.

@@ -76,6 +76,7 @@ type Config struct {
 type server struct {
 	Config
 	heldPlayers atomic.Int32 // requests for an HTTP stream that wait in line
+	places      streamPlaces
 	connections *connections
 	unlocated   sync.Map // regions for which a GeoIP warning has been logged
 }

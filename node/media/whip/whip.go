@@ -61,6 +61,8 @@ type Request struct {
 	Language  string       // the interpretation channel that the listener asks for, not yet validated; empty: the floor
 	// Replaces is the name of the session that a publisher reconnects from, not yet validated. It is empty for a new device.
 	Replaces string
+	// Replaced is the open session on this node whose place a listener wants to keep, or nil. It belongs to the same user and room.
+	Replaced Session
 	// Named sends a publisher the name of its session. Open may call it before it returns. It may be nil.
 	Named func(name string)
 	// Silent tells who publishes, in the answer, why nobody hears them yet. Open may call it before it returns; nil: nobody wants to know.
@@ -82,7 +84,8 @@ const ProbeParameter = "probe"
 // mutedHeader carries it.
 const mutedHeader = "Rotunda-Muted"
 
-// A publisher receives the name of its session in SessionHeader, and sends it in ReplacesParameter when it reconnects.
+// A publisher receives the name of its session in SessionHeader, and sends it in ReplacesParameter when it reconnects. A listener sends the ID of
+// its session, which ends the session's URL.
 const (
 	SessionHeader     = "Rotunda-Session"
 	ReplacesParameter = "replaces"
@@ -302,12 +305,16 @@ func (h *Server) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 	if h.Address != nil {
 		address = h.Address(r)
 	}
+	var replaced Session
+	if e, err := h.sessions.find(r.URL.Query().Get(ReplacesParameter), room, Play, claims.User); err == nil {
+		replaced = e.session
+	}
 	session, answer, err := h.Open(r.Context(), Request{
 		Address: address, Pinned: Pinned(r), SentOn: SentOn(r), Nearer: r.URL.Query().Get(Moved) == "nearer",
 		Browser: r.Header.Get("Origin") != "", Hold: kind == Play && IsSet(r.URL.Query(), holdParameter), Overflow: IsSet(r.URL.Query(), "overflow"),
 		Kind: kind, Room: room, Claims: claims, Offer: offer, Pass: r.URL.Query().Get(passed), Muted: h.beginsMuted(r), SaveData: IsSet(r.URL.Query(), saveData),
 		Wait: kind == Play && IsSet(r.URL.Query(), waitParameter), Probe: IsSet(r.URL.Query(), ProbeParameter), Language: r.URL.Query().Get(LanguageParameter), Silent: func(why Silence) { w.Header().Set(mutedHeader, string(why)) },
-		Replaces: r.URL.Query().Get(ReplacesParameter), Named: func(name string) { w.Header().Set(SessionHeader, name) },
+		Replaces: r.URL.Query().Get(ReplacesParameter), Replaced: replaced, Named: func(name string) { w.Header().Set(SessionHeader, name) },
 	})
 	if err != nil {
 		h.fail(w, r, err)

@@ -81,7 +81,7 @@ func TestANewEdgeShortensEveryLine(t *testing.T) {
 			m.Await("the listener is in line", func() bool { return l.Logged("waiting in line") > 0 })
 			listeners = append(listeners, l)
 			time.Sleep(knownFull)
-			if l.Logged(fmt.Sprint("position=", i+1)) != 1 {
+			if l.Logged(fmt.Sprint("position=", i/2+1)) != 1 {
 				t.Errorf("listener %d has logged another position", i+1)
 			}
 		}
@@ -169,7 +169,9 @@ func TestMediaPlayersWaitInLine(t *testing.T) {
 		here, leaveHere := context.WithCancel(t.Context())
 		there, leaveThere := context.WithCancel(t.Context())
 		<-playUntil(here, us, "?pin")
-		<-playUntil(there, eu, "?pin")
+		const place = "?pin&place=3f9c1e7a52d04b68"
+		<-playUntil(t.Context(), eu, place)
+		wantPlays("a player who replaces their stream", playUntil(there, eu, place), eu)
 		time.Sleep(knownFull)
 		first := play(us, "")
 		time.Sleep(time.Second / 2)

@@ -1,13 +1,15 @@
 package page
 
 import (
+	"strings"
 	"testing"
 
 	"rotunda/client/rtc"
 	"rotunda/tools/e2e"
 )
 
-// TestWaitingInLine opens the page while both nodes are full. It settles in the line of one node, and plays when a place is free.
+// TestWaitingInLine opens the page while both nodes are full. It settles in the line of one node, plays when a place is free, and keeps that
+// place when it replaces its session.
 func TestWaitingInLine(t *testing.T) {
 	t.Setenv("ROTUNDA_LIMITS_LISTENERS", "1")
 	mesh := e2e.StartMeshOf(t, e2e.BuiltBinary(t), []string{e2e.Regions[0], e2e.Regions[0]})
@@ -36,4 +38,19 @@ func TestWaitingInLine(t *testing.T) {
 	}
 	bob.until("listens", phase("live"), e2e.Patience)
 	bob.doesNotSee("in line")
+
+	for _, node := range mesh.URLs {
+		_, err := e2e.NewCaller(t, node, "Late").DialPlayer("/v1/rooms/" + room + "/whep?pin")
+		if err != nil && !strings.Contains(err.Error(), "503") { // Bob holds the place of one node
+			t.Fatal(err)
+		}
+	}
+	bob.press("More")
+	bob.until("sees Save data", `!!document.querySelector("dialog [role=switch]")`, e2e.Patience)
+	bob.run(`(document.querySelector("dialog [role=switch]").click(), true)`)
+	e2e.Until(t, "Bob has only the low rendition", func() bool {
+		both := func(series string) float64 { return mesh.Series(t, 0, series) + mesh.Series(t, 1, series) }
+		return both("rotunda_egress_transcoders") == 1 && both("rotunda_listeners") == 2
+	})
+	bob.hears(voice{440, 440}, false)
 }

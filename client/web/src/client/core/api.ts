@@ -221,8 +221,8 @@ export class Api {
   }
 
   /** stream returns the URL of a live room's HTTP stream. If identified is set, the URL has the user's token in any room. */
-  stream(base: string, room: string, identified?: boolean, language = ""): string {
-    return this.guarded(this.#listenUrl(base, room, identified, language));
+  stream(base: string, room: string, identified?: boolean, language = "", place = ""): string {
+    return this.guarded(this.#listenUrl(base, room, identified, language, place));
   }
 
   /** events opens the room's feed after `lastId` ("" for a snapshot). It stays open until signal aborts it. */
@@ -261,14 +261,14 @@ export class Api {
    * session lives, to be deleted at the end, and what relays there are for networks that do not let media out to the node. The caller bounds the wait with signal.
    * pass lets one into a locked room again; "" for everybody else. A microphone begins muted: here is a button that opens it.
    * moved says why a listener comes from another node. language selects an interpretation channel. replaces names the
-   * session from which a microphone reconnects.
+   * session from which a microphone reconnects, or whose place a listener keeps.
    */
   async offer(base: string, room: string, kind: "whip" | "whep", sdp: string, signal: AbortSignal, pass = "", moved = "", saveData = false, language = "", replaces = "", flags: readonly OfferFlag[] = []): Promise<Offered> {
     const options: Partial<Record<OfferFlag, boolean>> = Object.fromEntries(flags.map((flag) => [flag, true]));
     const path: Routes["POST"] =
       kind === "whip"
         ? `${roomPath(room)}/whip${query({ muted: true, replaces })}`
-        : `${roomPath(room)}/whep${query({ pass, moved, "save-data": saveData, ...options, lang: language })}`;
+        : `${roomPath(room)}/whep${query({ pass, moved, "save-data": saveData, ...options, lang: language, replaces })}`;
     const response = await this.ask("POST", path, { headers: { "Content-Type": "application/sdp" }, body: sdp, signal }, base);
     const location = new URL(response.headers.get("Location") ?? "", response.url || base + path);
     // Later requests go there with a token, so an edge must not be able to name another resource.
@@ -362,9 +362,9 @@ export class Api {
   }
 
   /** listenUrl returns the URL of a room's HTTP stream. Players send no headers, so it contains what admits the user to a private room. */
-  #listenUrl(base: string, room: string, identified?: boolean, lang = ""): string {
+  #listenUrl(base: string, room: string, identified?: boolean, lang = "", place = ""): string {
     const token = identified || isPrivate(room) ? this.#token() : "";
-    return this.withKey(base + (`${roomPath(room)}/listen.opus${query({ lang, token })}` satisfies Routes["GET"]));
+    return this.withKey(base + (`${roomPath(room)}/listen.opus${query({ lang, token, place })}` satisfies Routes["GET"]));
   }
 
   #authorization(): Record<string, string> {

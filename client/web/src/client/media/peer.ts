@@ -44,7 +44,7 @@ export async function negotiate(options: {
   saveData?: boolean; // receive the low-bitrate rendition
   flags?: readonly OfferFlag[];
   language?: string; // receive this interpretation channel
-  replaces?: () => string; // returns the name of the session from which a microphone reconnects, or ""
+  replaces?: () => string; // returns the name of the session that this one replaces, or ""
   accepted: (session: string | null, name: string | null) => void;
 }): Promise<(music: boolean) => void> {
   const { peer, api, base, room, kind, signal } = options;
@@ -83,8 +83,8 @@ export async function negotiate(options: {
     if (hasRelays && !withRelays && !(await findsPath(peer, limit.signal))) {
       withRelays = true;
       allow(relayMs);
-      if (session !== null) api.hangUp(session);
-      await open(withRelays, true);
+      // The first session keeps a listener's place until the second has it.
+      await open(withRelays, true).finally(() => session !== null && api.hangUp(session));
     }
     await connected(peer, limit.signal);
     if (withRelays && hasRelays) needsRelay = await relayed(peer);

@@ -79,6 +79,8 @@ export class Player {
   readonly #options: PlayerOptions;
   #over = false; // the room has ended
   #closedByNode: { session: string; reason?: Promise<string> } | undefined;
+  #lost = ""; // the URL of a session that has lost its connection; it stays open so that its replacement gets its place
+  readonly #place = crypto.getRandomValues(new Uint32Array(4)).join("-"); // lets an HTTP stream keep the place of the previous one
   #tracks = listenerTracks;
   #receivers: RTCRtpReceiver[] = [];
   #current: { peer: RTCPeerConnection; over: Promise<void>; language: string } | undefined;
@@ -220,6 +222,7 @@ export class Player {
   /** disconnect is like close, but play works again without an unlock. */
   disconnect(): void {
     this.#reconnector.stop();
+    this.#hangUpLost();
     this.#receivers = [];
     this.#failing = this.#closedByNode = undefined;
   }
@@ -273,13 +276,19 @@ export class Player {
     const accepted = (url: string | null) => {
       session = url;
       this.#referrals = 0;
+      this.#hangUpLost();
       route.answered(base);
+    };
+    const replaces = () => {
+      const kept = base === this.base && (this.#current ? this.session : this.#lost);
+      return (kept || (session ?? "")).split("/").pop()!;
     };
     try {
       const receivers = Array.from({ length: this.#tracks }, () => peer.addTransceiver("audio", { direction: "recvonly" }).receiver);
       const moved = base === (this.base || route.own) ? "" : reason;
       const joining = this.#options.joining?.();
-      await negotiate({ peer, api, base, room, kind: "whep", signal, pass: pass(), moved, saveData: saveData?.() ?? false, flags: this.#flags(!!joining, moved), language, accepted }).catch(async (error: unknown) => {
+      const options = { pass: pass(), moved, saveData: saveData?.() ?? false, flags: this.#flags(!!joining, moved), language, replaces, accepted };
+      await negotiate({ peer, api, base, room, kind: "whep", signal, ...options }).catch(async (error: unknown) => {
         if (error instanceof Problem && error.cdn) await this.#options.overflow?.(error.cdn);
         if (error instanceof Problem && error.slug === "elsewhere") this.#referrals++;
         if (session !== null && !signal.aborted && !this.#current) this.#failed(began);
@@ -305,10 +314,17 @@ export class Player {
       opened();
       await over;
     } finally {
-      if (this.#current?.peer === peer) this.#current = undefined;
+      const lost = this.peer === peer && !signal.aborted;
+      if (this.peer === peer) this.#current = undefined;
       peer.close();
-      if (session !== null && !this.#over) api.hangUp(session);
+      if (lost) this.#lost = this.session;
+      else if (session !== null && !this.#over) api.hangUp(session);
     }
+  }
+
+  #hangUpLost(): void {
+    if (this.#lost && !this.#over) this.#options.api.hangUp(this.#lost);
+    this.#lost = "";
   }
 
   /** watchClose notes when the node closes the current connection. A node that fails cannot do that. */
@@ -360,7 +376,7 @@ export class Player {
 
   /** stream plays the room over HTTP, a few seconds behind. */
   async #stream(opened: () => void, signal: AbortSignal, base: string): Promise<void> {
-    const url = this.#options.api.stream(base, this.#options.room, this.#options.attendance?.(), this.#language);
+    const url = this.#options.api.stream(base, this.#options.room, this.#options.attendance?.(), this.#language, this.#place);
     const { element, swap } = this.output.prepare([url]);
     if (!element) return;
     const listening = new AbortController();
