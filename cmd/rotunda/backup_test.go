@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"rotunda/node/ops/backup"
@@ -47,6 +48,23 @@ func TestRefusedRestoreLeavesTheServiceRunning(t *testing.T) {
 		got, _ := os.ReadFile(calls)
 		if left, _ := os.ReadDir(data); status != 1 || !strings.Contains(said, c.refusal) || string(got) != c.calls || len(left) > 0 {
 			t.Errorf("got status %d, %q, the calls %q and the files %v; want %q and the calls %q", status, said, got, left, c.refusal, c.calls)
+		}
+	}
+}
+
+func TestBackupRefusesATerminal(t *testing.T) {
+	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer terminal.Close()
+	for _, args := range [][]string{
+		{"backup", "-", "--admin", "127.0.0.1:1"}, {"log", "backup", "--out", "-", "--admin", "127.0.0.1:1"},
+		{"log", "restore", "-", "--admin", "127.0.0.1:1"}, {"restore", "-", "--check"},
+	} {
+		var said bytes.Buffer
+		if status := run(t.Context(), args, terminal, terminal, &said); status != 2 || !strings.Contains(said.String(), "a terminal") {
+			t.Errorf("%v: got status %d and %q", args, status, &said)
 		}
 	}
 }

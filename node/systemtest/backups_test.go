@@ -66,9 +66,7 @@ func TestEveryFeatureSurvivesByLocalBackups(t *testing.T) {
 	noError(t, os.RemoveAll(filepath.Join(cfg.Data, "log")))
 	m.Restart(m.Nth(0))
 	wantSameReads(t, before, read())
-	if awaitHealth("all copies"); strings.Contains(m.Nth(0).AdminGet("/healthz").Body, "restore") {
-		t.Error("the restored node still asks for a restore")
-	}
+	awaitHealth("has recovered its control log")
 }
 
 // Both machines of a mesh are destroyed with their keys. The backup of the first has everything, although only the second had the

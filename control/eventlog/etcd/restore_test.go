@@ -133,8 +133,10 @@ func TestStoreAheadOfTheWAL(t *testing.T) {
 	if err := errors.Join(err, l.Close(), os.Rename(wal, filepath.Join(earlier, "wal")), os.Mkdir(wal, 0o700), os.WriteFile(files[0], content, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if l, err := Open(t.Context(), cfg); !errors.Is(err, ErrDamaged) {
-		t.Fatalf("got %v, want ErrDamaged; %v", err, l.Close())
+	for _, want := range []string{"write-ahead log ends at", "write-ahead log is empty"} {
+		if _, err := Open(t.Context(), cfg); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), want) || os.Truncate(files[0], 0) != nil {
+			t.Fatalf("got %v, want ErrDamaged and %q", err, want)
+		}
 	}
 	if im, err := DirImage(cfg.DataDir); err != nil || im.Streams["room"].End() != end || !im.Seen.Covers(imageOf(t, old).Seen) {
 		t.Errorf("the store has %+v: %v", im, err)

@@ -50,7 +50,7 @@ func (c Config) advise(err error) error {
 // checkWAL returns an error if the store of a sole member has applied entries that its write-ahead log lacks, as in a copy of a running node's
 // files. etcd would skip that many new entries, and so never become ready.
 func checkWAL(dataDir string) error {
-	defer func() { _ = recover() }() // etcd reports a record that cannot be decoded
+	defer func() { _ = recover() }()                                  // etcd reports a record that cannot be decoded
 	applied, _ := storeNumber(storePath(dataDir), "consistent_index") // checkStore has reported any damage
 	if applied == 0 {
 		return nil
@@ -60,8 +60,10 @@ func checkWAL(dataDir string) error {
 		return fmt.Errorf("%w: the write-ahead log is missing", ErrDamaged)
 	}
 	snapshots, err := wal.ValidSnapshotEntries(zap.NewNop(), dir)
-	if err != nil || len(snapshots) == 0 {
+	if err != nil {
 		return nil // etcd repairs or reports it
+	} else if len(snapshots) == 0 {
+		return fmt.Errorf("%w: the write-ahead log is empty", ErrDamaged)
 	}
 	from := snapshots[len(snapshots)-1]
 	w, err := wal.OpenForRead(zap.NewNop(), dir, from)

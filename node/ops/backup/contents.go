@@ -58,6 +58,9 @@ func (c *contents) read(raw io.Writer, bulk func(entry string, f file) error) (e
 			avatars++
 			return bulk(fmt.Sprint(DataPrefix, avatarsDir, "/", avatars), file{data: content})
 		})
+		if err == nil {
+			_, err = io.Copy(io.Discard, log) // such as a line end that a script has added
+		}
 		log.CloseWithError(err)
 		c.log = image
 		done <- err

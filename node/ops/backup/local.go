@@ -20,6 +20,8 @@ import (
 const (
 	// localDir, in the data directory, holds the local backups, and sourceFile with the source of the newest.
 	localDir, sourceFile = "local-backups", "source.json"
+	// recoveredFile, in localDir, describes the last recovery of OpenLog. It is reported for dailyFor.
+	recoveredFile = "recovered.txt"
 	// dailyFor is how long the first backup of a day is kept, and upgradeFor the last one before an upgrade. Both are below the week within
 	// which deleted data must have left the disk.
 	dailyFor, upgradeFor = 3 * 24 * time.Hour, 6 * 24 * time.Hour
@@ -87,6 +89,10 @@ func (s *Service) RunLocal(ctx context.Context, report func(problems []string)) 
 		var problems []string
 		for _, b := range r.kept.of(lostLog) {
 			problems = []string{fmt.Sprintf("the control log lacks the earlier data in %s: run `rotunda log restore` here, or delete that file", dir.pathOf(b))}
+		}
+		notice := filepath.Join(dir.path, recoveredFile)
+		if info, err := os.Stat(notice); err == nil && time.Since(info.ModTime()) < dailyFor {
+			problems = append(problems, "the node has recovered its control log, which may lack the last changes: read and delete "+notice)
 		}
 		if len(r.kept) > 0 {
 			size, _ := dir.stat(r.kept[0])

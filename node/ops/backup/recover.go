@@ -44,6 +44,14 @@ func OpenLog(ctx context.Context, a About, logger *slog.Logger, open func() (*et
 	} else if err := s.Install(ctx); err != nil {
 		return nil, fmt.Errorf("%w; the recovery failed: %w", cause, err)
 	}
-	logger.Warn("restored the control log from the copies on this machine", "error", cause, "detail", strings.Join(append(s.Notes, s.Missing...), " "))
-	return open()
+	detail := strings.Join(append(s.Notes, s.Missing...), " ")
+	logger.Warn("restored the control log from the copies on this machine", "error", cause, "detail", detail)
+	if err := files.Replace(filepath.Join(a.Data, localDir, recoveredFile), fmt.Appendln(nil, cause, "\n"+detail)); err != nil {
+		return nil, err
+	}
+	log, err := open()
+	if err != nil { // an etcd that has crashed keeps its ports
+		err = fmt.Errorf("the log was damaged and has been restored, so start the node again: %w", err)
+	}
+	return log, err
 }

@@ -212,6 +212,7 @@ func TestSoleNodeRecovers(t *testing.T) {
 	s.want(newest)
 	s.write("log/etcd/member/snap/db", "damaged")
 	s.want(newest)
+	wantError(t, errors.New(string(must(os.ReadFile(filepath.Join(s.data, localDir, recoveredFile))))), "newest data of a_")
 
 	// The node does not serve without what it cannot read.
 	key, public, err := NewKey()
