@@ -71,7 +71,7 @@ RACE_SHORT = -test.short $(SKIP_LONG)
 RACED_MESHES := ./node/meshtest/failover -run '^Test(Drain|HomeRestarts|DrainOfHomeWhileItMixes|BansReachEdges)$$'
 
 # Earlier releases, oldest first. Add every release here and to `releases` in tools/e2e/compat.
-RELEASES := $(addprefix bin/rotunda-,97ac4c2 c6622a6 7d6eae5d 67318824 e121b5f5 ebadb863 fc44fb05 e9ec8027)
+RELEASES := $(addprefix bin/rotunda-,97ac4c2 c6622a6 7d6eae5d 67318824 e121b5f5 ebadb863 fc44fb05 e9ec8027 07888e06)
 TESTED_RELEASES := $(if $(ROTUNDA_THOROUGH),$(RELEASES),$(lastword $(RELEASES)))
 # $(call e2e,FOLDER) runs tests with browsers or real processes. E2EFLAGS=-v shows each test's output.
 e2e = cd tools/e2e/$(1) && $(GO) test -vet=off -count=1 $(TIMEOUT) $(E2EFLAGS)
@@ -263,10 +263,10 @@ in_lab = cd tools/deploy && $(GO) test -vet=off -tags containers -c -o ../../bin
 guest: bin/image/usr/bin/ffmpeg
 	@tools/prerequisites guest
 	@test -e '$(GUEST_FOLDER)/disk' || { echo "Building a Debian guest. This takes a few minutes."; $(AS_ROOT) sh tools/deploy/guest.sh '$(GUEST_FOLDER)'; }
-test-containers: build bin/rotunda-e9ec8027 ## Run the manual's commands for containers against a real Docker engine (needs root or sudo)
+test-containers: build bin/rotunda-07888e06 ## Run the manual's commands for containers against a real Docker engine (needs root or sudo)
 	$(if $(GUEST),$(MAKE) guest)
 	$(in_lab) -test.run '^TestContainers$$/($(STEPS))' $(if $(GUEST),-guest '$(GUEST_FOLDER)')
-test-pod: build bin/rotunda-e9ec8027 guest $(KUBERNETES)/bin/kubelet ## Run and upgrade the chart's pod under a kubelet in an emulated guest
+test-pod: build bin/rotunda-07888e06 guest $(KUBERNETES)/bin/kubelet ## Run and upgrade the chart's pod under a kubelet in an emulated guest
 	$(in_lab) -test.run '^TestPod$$' -guest '$(GUEST_FOLDER)'
 
 # An earlier release is built once, from its commit.

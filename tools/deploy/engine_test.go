@@ -57,7 +57,7 @@ func newLab(t *testing.T) *lab {
 	serveACME(t, l.folder)
 	serveNames(t, gateway+":53")
 	l.do("sh", "-euc", `cd "$0"; mkdir -p "$1/release" "$1/previous" "$1/trust"; cp "$2/roots.crt" "$1/trust"
-cp -r deploy LICENSE NOTICE bin/rotunda "$1/release"; git -c safe.directory="$PWD" archive e9ec8027 deploy LICENSE NOTICE | tar -xC "$1/previous"; cp bin/rotunda-e9ec8027 "$1/previous/rotunda"
+cp -r deploy LICENSE NOTICE bin/rotunda "$1/release"; git -c safe.directory="$PWD" archive 07888e06 deploy LICENSE NOTICE | tar -xC "$1/previous"; cp bin/rotunda-07888e06 "$1/previous/rotunda"
 for d in "$1/release" "$1/previous"; do touch "$d/LICENSES.txt"; mv "$d/deploy/container/release.Dockerfile" "$d/deploy/container/Dockerfile"; done`,
 		repository, l.inputs, l.folder)
 	t.Setenv(isolated, filepath.Join(l.inputs, "release/rotunda"))

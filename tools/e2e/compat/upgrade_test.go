@@ -15,7 +15,7 @@ import (
 )
 
 // releases lists the earlier releases, oldest first. It must match RELEASES in tools/test.mk.
-var releases = []string{"97ac4c2", "c6622a6", "7d6eae5d", "67318824", "e121b5f5", "ebadb863", "fc44fb05", "e9ec8027"}
+var releases = []string{"97ac4c2", "c6622a6", "7d6eae5d", "67318824", "e121b5f5", "ebadb863", "fc44fb05", "e9ec8027", "07888e06"}
 
 // testedReleases returns the last release, or all releases with ROTUNDA_THOROUGH.
 func testedReleases() []string {

@@ -78,7 +78,7 @@ func TestGapsOfARun(t *testing.T) {
 			unreported, sources{storedAs(1, later+1, 0, 200), storedAs(1, earlier+1, 450, 1500)}, []Period{frames(200, 450)},
 		},
 		"a thawed node forwards what the next session has": {broken, sources{stored(0, 400), storedAs(2, 1, 210, 700)}, nil},
-		"it forwards only a part of what was missed":       {broken, sources{stored(0, 250), storedAs(2, 1, 300, 700)}, []Period{frames(250, 300)}},
+		"it forwards only the start of the outage":         {broken, sources{stored(0, 250), storedAs(2, 1, 300, 700)}, []Period{frames(250, 300)}},
 		"the speaker moves in a pause":                     {broken, sources{stored(0, 200), storedAs(2, 1, 220, 700)}, nil},
 		"a restart with an earlier time":                   {sent(0, 1000), sources{stored(0, 1000), storedAs(2, 1, 400, 1200)}, []Period{frames(300, 1000)}},
 		"the speaker reconnects":                           {broken, sources{stored(0, 200), storedAs(2, 1, 600, 700)}, []Period{frames(200, 600)}},
