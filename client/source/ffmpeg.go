@@ -73,7 +73,8 @@ func convert(ctx context.Context, path string, in io.Reader) (io.Reader, error) 
 	cmd := exec.CommandContext(ctx, program, ffmpegArgs(path)...)
 	wav, out := io.Pipe()
 	stderr := &prefix{limit: stderrMax}
-	cmd.Stdout, cmd.Stderr = out, stderr
+	length := &wavLength{Writer: out, header: prefix{limit: replayMax}}
+	cmd.Stdout, cmd.Stderr = length, stderr
 	stdin, err := cmd.StdinPipe() // with cmd.Stdin, Wait would block until the pipe's writer exits
 	if err == nil {
 		err = cmd.Start()
@@ -94,6 +95,8 @@ func convert(ctx context.Context, path string, in io.Reader) (io.Reader, error) 
 			err = ffmpegError(err, string(stderr.kept))
 		} else if message := lostAudio.Find(stderr.kept); message != nil && !intactMP3(path) {
 			err = fmt.Errorf("%w: ffmpeg: %s", errDamaged, message)
+		} else if path != "" {
+			err = checkDeclared(ctx, program, path, length.played())
 		}
 		_ = out.CloseWithError(err)
 	}()

@@ -119,7 +119,7 @@ func readHeader(ctx context.Context, o Options) (Source, error) {
 func decode(magic string, r io.Reader, o Options) (Source, error) {
 	switch {
 	case magic == "OggS":
-		return newOggOpus(r, o.Level)
+		return newOggOpus(r, o.Level, isRegular(o))
 	case magic == "RIFF", magic == "RF64", magic == "BW64", o.PCM != 0:
 		return newSequence(r, o)
 	}
@@ -284,15 +284,15 @@ type oggOpus struct {
 	ended     bool
 }
 
-// newOggOpus reads the header of an Ogg Opus file.
-func newOggOpus(r io.Reader, level bool) (Source, error) {
+// newOggOpus reads the header of an Ogg Opus file. Unless it is a regular file, it may end in the middle of a page.
+func newOggOpus(r io.Reader, level, regular bool) (Source, error) {
 	in, err := opus.NewReader(r)
 	if err != nil {
 		return nil, err
 	}
 	if level {
 		s, err := newLevelled((&decodedOgg{in: in}).fill)
-		return wholeOgg{s, in}, err
+		return wholeOgg{s, in, regular}, err
 	}
 	p := &oggOpus{in: in}
 	p.reencoder, err = newEncoded(opus.FileConfig(1), func(out []float32) (int, error) {
@@ -300,19 +300,22 @@ func newOggOpus(r io.Reader, level bool) (Source, error) {
 		p.ready = p.ready[:copy(p.ready, p.ready[n:])]
 		return n, nil
 	})
-	return wholeOgg{p, in}, err
+	return wholeOgg{p, in, regular}, err
 }
 
 // wholeOgg is a source that ends with an error if a part of its file could not be played.
 type wholeOgg struct {
 	Source
-	in *opus.Reader
+	in      *opus.Reader
+	regular bool
 }
 
 func (w wholeOgg) next() (chunk, error) {
 	c, err := w.Source.next()
 	if errors.Is(err, io.EOF) && w.in.Skipped() {
 		err = errors.New("the Ogg file is damaged or continues with another codec, and a part was not played")
+	} else if errors.Is(err, io.EOF) && w.regular && w.in.Damaged() {
+		err = errDamaged
 	}
 	return c, err
 }

@@ -93,7 +93,7 @@ func (s *sequence) fill() bool {
 		n, s.err = s.in.Read(s.buf[:])
 		err := s.splitter.Write(s.buf[:n], keep)
 		if err == nil && errors.Is(s.err, io.EOF) {
-			if err = s.splitter.Close(keep); err == nil && s.splitter.Damaged() {
+			if err = s.splitter.Close(keep); err == nil && (s.splitter.Damaged() || s.splitter.Short() && isRegular(s.options)) {
 				err = errDamaged
 			}
 		}

@@ -102,6 +102,51 @@ func TestWholeOrRefused(t *testing.T) {
 	}
 }
 
+// A file that declares more audio than it has fails after playing. The same bytes from a pipe may be a live stream.
+func TestFileThatDeclaresMore(t *testing.T) {
+	t.Chdir(t.TempDir())
+	names := strings.Fields("a.wav a.mp3 a.opus a.flac a.ogg a.aiff a.wv")
+	args := "-v error -f lavfi -i anoisesrc=d=2:a=0.1:r=48000:seed=1 -ar 8000 low.mp3 -write_xing 0 plain.mp3 -ac 2 -ar 44100 stereo.flac -rf64 always large.wav"
+	if out, err := exec.Command("ffmpeg", append(strings.Fields(args), names...)...).CombinedOutput(); err != nil {
+		t.Fatalf("ffmpeg (make test installs it): %v: %s", err, out)
+	}
+	play := func(data []byte) error {
+		if err := os.WriteFile("input", data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		_, err := playAll(t, Options{File: "input"})
+		return err
+	}
+	files := map[string][]byte{}
+	for _, name := range append(names, "low.mp3", "stereo.flac", "large.wav", "plain.mp3") {
+		b, _ := os.ReadFile(name)
+		if files[name] = b; play(b) != nil {
+			t.Errorf("%s: %v", name, play(b))
+		}
+		if err := play(b[:len(b)*2/3]); errors.Is(err, errDamaged) == (name == "plain.mp3") { // that one declares nothing
+			t.Errorf("two thirds of %s: got %v", name, err)
+		}
+	}
+	flac := files["a.flac"]
+	third := len(flac) / 3
+	for _, middle := range [][]byte{nil, make([]byte, third)} {
+		if err := play(slices.Concat(flac[:third], middle, flac[2*third:])); !errors.Is(err, errDamaged) {
+			t.Errorf("FLAC with %d zeros in place of a third: got %v", len(middle), err)
+		}
+	}
+	t.Setenv("PATH", "") // these formats need no ffmpeg
+	for _, name := range names[:3] {
+		b := files[name]
+		cut := b[:len(b)*2/3]
+		if _, err := playAll(t, Options{File: "-", Stdin: bytes.NewReader(cut)}); err != nil {
+			t.Errorf("two thirds of %s from a pipe: %v", name, err)
+		}
+		if twice, short, first := play(slices.Concat(b, b)), play(cut), play(slices.Concat(cut, b)); twice != nil || short == nil || first == nil {
+			t.Errorf("%s without ffmpeg: twice %v, cut %v, cut and then whole %v", name, twice, short, first)
+		}
+	}
+}
+
 // A fragmented MP4 stream plays before its writer has finished.
 func TestLiveMP4IsNotCopied(t *testing.T) {
 	live := io.MultiReader(strings.NewReader("\x00\x00\x00\x08ftyp"), strings.NewReader("....moov....mvex....moof....mdat"), iotest.ErrReader(io.ErrNoProgress))

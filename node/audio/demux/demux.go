@@ -9,6 +9,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 
 	"rotunda/node/audio/pcm"
 )
@@ -18,6 +19,9 @@ var ErrFormat = errors.New("want WAV, MP3 or raw samples")
 
 // formatChunkMax limits the chunks of a WAV header that are kept. Other chunks may have any size.
 const formatChunkMax = 1 << 10
+
+// sizeError is how many bytes a WAV header may declare beyond its audio.
+const sizeError = 64
 
 // A Piece is the start of a file, or a part of its audio. Its slices are valid only until the callback returns.
 type Piece struct {
@@ -52,6 +56,8 @@ type Splitter struct {
 	left   int64  // remaining bytes of the current WAV file's audio
 	inRIFF int64  // remaining bytes of the current WAV file, according to its header
 	closed bool
+	short  bool // an earlier file had less audio than it declared
+	sized  bool // the current WAV header declares the size of its audio
 	mp3    mp3Stream
 }
 
@@ -93,6 +99,12 @@ func (s *Splitter) Close(emit func(Piece) error) error {
 
 // Damaged reports whether unknown bytes were skipped between two frames of an MP3 file.
 func (s *Splitter) Damaged() bool { return s.mp3.damaged }
+
+// Short reports, after Close, whether a file had less audio than its header declared. A program that writes to a pipe may declare any size.
+func (s *Splitter) Short() bool { return s.short || s.unfinished() }
+
+// unfinished reports whether the current file has declared more audio than has been read. Some programs count the header as audio.
+func (s *Splitter) unfinished() bool { return s.sized && s.left > sizeError || s.mp3.declared > 1 }
 
 // ErrUnknown is the error for data that has no known signature. It wraps ErrFormat.
 var ErrUnknown = fmt.Errorf("the audio has an unknown format, %w", ErrFormat)
@@ -150,6 +162,7 @@ func (s *Splitter) begin(sig *signature, b []byte) (int, error) {
 	s.mp3.synced, s.mp3.broken = false, false // the bytes before a signature may belong to its tag
 	switch sig.kind {
 	case wavFile:
+		s.short, s.sized = s.Short(), false
 		s.state, s.header, s.mp3 = inHeader, bytes.Clone(b[:12]), mp3Stream{}
 		if s.inRIFF = int64(binary.LittleEndian.Uint32(b[4:])) + 8; s.inRIFF >= 0x7ffff000 { // a placeholder
 			s.inRIFF = 0
@@ -212,6 +225,7 @@ func (s *Splitter) readChunk(b []byte, emit func(Piece) error) (int, error) {
 			return 0, err
 		}
 		s.state, s.left = inAudio, d.Left()
+		s.sized = s.left != math.MaxInt64
 		s.padded = s.left == size && size&1 != 0
 		return 8, emit(Piece{Start: true, Header: s.header})
 	}

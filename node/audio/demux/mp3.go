@@ -97,17 +97,27 @@ func findFrames(b []byte, count int) (first frame, more bool) {
 	return first, false
 }
 
+// declaredFrames returns the number of frames that follow the frame b, if that is a Xing header. The tag follows empty side information.
+func declaredFrames(b []byte) (frames int64, ok bool) {
+	tag := bytes.TrimLeft(b[frameHeaderSize:], "\x00") // the header may end in a checksum
+	if len(tag) < 12 || string(tag[:4]) != "Xing" && string(tag[:4]) != "Info" || tag[7]&1 == 0 {
+		return 0, false
+	}
+	return int64(binary.BigEndian.Uint32(tag[8:])), true
+}
+
 // mp3Stream decodes consecutive MP3 frames.
 type mp3Stream struct {
-	seen    bool  // the input is MP3, so unknown bytes are not samples
-	synced  bool  // a frame has just ended
-	junk    int   // bytes skipped since the last frame
-	broken  bool  // those bytes directly follow a frame, and are not padding
-	damaged bool  // another frame has followed such bytes
-	frame   frame // the last one; zero before the first
-	in      *bytes.Buffer
-	decoder *mp3.Decoder // reads from in; nil before a frame that needs a new one
-	out     []byte
+	seen     bool  // the input is MP3, so unknown bytes are not samples
+	synced   bool  // a frame has just ended
+	junk     int   // bytes skipped since the last frame
+	broken   bool  // those bytes directly follow a frame, and are not padding
+	damaged  bool  // another frame has followed such bytes
+	declared int64 // frames that the last Xing header has announced and that have not followed yet
+	frame    frame // the last one; zero before the first
+	in       *bytes.Buffer
+	decoder  *mp3.Decoder // reads from in; nil before a frame that needs a new one
+	out      []byte
 }
 
 // readMP3 handles a frame at the start of b, or skips a byte before one. handled is false if the input is not MP3.
@@ -142,6 +152,11 @@ func (s *Splitter) readMP3(b []byte, emit func(Piece) error) (n int, handled boo
 	}
 	m.seen, m.synced, m.junk, m.frame, s.inRIFF = true, true, 0, f, 0
 	m.damaged, m.broken = m.damaged || m.broken, false
+	if frames, ok := declaredFrames(b[:f.size]); ok {
+		s.short, m.declared = s.Short(), frames
+	} else {
+		m.declared--
+	}
 	if s.SkipMP3 {
 		m.decoder = nil
 		return f.size, true, emit(Piece{Decoded: true})

@@ -66,6 +66,9 @@ func (r *Reader) Head() *Head { return r.head }
 // Skipped reports whether audio has been left out so far, because pages were damaged or missing, or a chained stream was not Opus.
 func (r *Reader) Skipped() bool { return r.skipped }
 
+// Damaged reports whether a damaged or truncated page has been skipped so far.
+func (r *Reader) Damaged() bool { return r.pages.Damaged() }
+
 // Next returns the next packet, or io.EOF after the last one. It skips damaged data, and reads a truncated file up to
 // its last complete page.
 func (r *Reader) Next() (FilePacket, error) {

@@ -70,6 +70,9 @@ func NewWAVDecoder(b []byte) (d *StreamDecoder, rest []byte, err error) {
 // Rate returns the sample rate in Hz.
 func (d *StreamDecoder) Rate() int { return d.format.rate }
 
+// BlockSize returns the bytes of one sample of all channels, or of one block of ADPCM.
+func (d *StreamDecoder) BlockSize() int { return d.format.block }
+
 // Left returns how many more bytes of audio the decoder accepts.
 func (d *StreamDecoder) Left() int64 { return d.left }
 

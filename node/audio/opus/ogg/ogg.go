@@ -82,14 +82,19 @@ func (p *Page) Append(dst []byte, packets ...[]byte) []byte {
 
 // Reader reads pages. Create it with NewReader.
 type Reader struct {
-	r    *bufio.Reader
-	page []byte
+	r       *bufio.Reader
+	page    []byte
+	open    int // streams that have begun and not ended
+	damaged bool
 }
 
 // NewReader returns a Reader for r. The Reader never waits for more input than the next page needs.
 func NewReader(r io.Reader) *Reader {
 	return &Reader{r: bufio.NewReaderSize(r, PageMax), page: make([]byte, 0, PageMax)}
 }
+
+// Damaged reports whether bytes were skipped or left over before the end of a stream. Bytes after its last page may be tags.
+func (r *Reader) Damaged() bool { return r.damaged }
 
 // ErrNoPage reports that no valid page was found within 1 MiB of input.
 var ErrNoPage = errors.New("no ogg page found")
@@ -100,19 +105,32 @@ const skipMax = 1 << 20
 // Next returns the next page, skipping damaged pages and other data. It returns io.EOF at the end of the input, also if
 // the last page is truncated.
 func (r *Reader) Next() (Page, error) {
-	for range skipMax {
+	p, skipped, err := r.find()
+	r.damaged = r.damaged || r.open > 0 && (skipped > 0 || err != nil && r.r.Buffered() > 0)
+	if p.Flags&First != 0 {
+		r.open++
+	}
+	if p.Flags&Last != 0 {
+		r.open--
+	}
+	return p, err
+}
+
+// find returns the next page, and the number of bytes before it.
+func (r *Reader) find() (p Page, skipped int, err error) {
+	for ; skipped < skipMax; skipped++ {
 		head, err := r.r.Peek(headLen)
 		if err != nil {
-			return Page{}, normalizeEOF(err)
+			return Page{}, skipped, normalizeEOF(err)
 		}
 		if string(head[:5]) == "OggS\x00" {
 			if p, ok, err := r.readPage(int(head[26])); ok || err != nil {
-				return p, err
+				return p, skipped, err
 			}
 		}
 		_, _ = r.r.Discard(1) // cannot fail after Peek
 	}
-	return Page{}, ErrNoPage
+	return Page{}, skipped, ErrNoPage
 }
 
 // readPage reads the page at the current position. If the checksum does not match, ok is false and no input is
