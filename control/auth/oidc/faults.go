@@ -30,13 +30,12 @@ func (u unverified) Unwrap() error { return u.error }
 // history summarizes the sign-ins at this node. Some faults appear only after a user has entered their password, so a probe
 // cannot see them.
 type history struct {
-	worked    bool // a sign-in has succeeded
 	fault     error
 	faultAt   time.Time
 	rechecked time.Time
 }
 
-// observe records the result of a sign-in. An unverified fault is believed only while no sign-in has succeeded. Afterwards it causes a probe.
+// observe records the result of a sign-in. An unverified fault is never recorded, and only causes a probe.
 func (p *Provider) observe(ctx context.Context, err error) {
 	fault, isFault := errors.AsType[*dependency.Fault](err)
 	if ctx.Err() != nil || err != nil && !isFault {
@@ -44,11 +43,11 @@ func (p *Provider) observe(ctx context.Context, err error) {
 	}
 	p.mu.Lock()
 	h, now := &p.history, p.cfg.Now()
-	doubted := h.worked && errors.As(err, new(unverified))
+	doubted := errors.As(err, new(unverified))
 	recheck := doubted && now.Sub(h.rechecked).Abs() >= recheckEvery
 	switch {
 	case err == nil:
-		h.worked, h.fault = true, nil
+		h.fault = nil
 	case recheck:
 		h.rechecked = now
 	case !doubted && (fault.Cause == dependency.Configuration || fault.Cause == dependency.Credentials):

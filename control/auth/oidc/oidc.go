@@ -208,9 +208,12 @@ func (p *Provider) redeem(ctx context.Context, d *discovered, f flow, code strin
 	answer, err := d.oauth.Exchange(ctx, code, oauth2.VerifierOption(f.verifier()))
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		reason := cmp.Or(exchangeFault(err), otherExchangeError(refused.ErrorCode))
+		if refused.ErrorCode != "invalid_client" { // the user chooses the code, and a firewall may refuse it in any way
+			reason = unverified{reason}
+		}
 		return Identity{}, fmt.Errorf("%w: %w", ErrRefused, reason)
 	} else if err != nil {
-		return Identity{}, fmt.Errorf("%w: %w", ErrUnavailable, keys.Fault(err))
+		return Identity{}, fmt.Errorf("%w: %w", ErrUnavailable, unverified{keys.Fault(err)})
 	}
 	id, err := p.verify(ctx, d, f, answer)
 	if err != nil {

@@ -138,5 +138,5 @@ func otherExchangeError(code string) error {
 	if code == "invalid_grant" {
 		return fmt.Errorf(format, code)
 	}
-	return unverified{misconfigured("oidc.client_id", "check the client's type and its grant types at the provider", format, code)}
+	return misconfigured("oidc.client_id", "check the client's type and its grant types at the provider", format, code)
 }

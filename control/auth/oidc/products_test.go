@@ -132,7 +132,6 @@ func TestFaultsOfSignInsPersist(t *testing.T) {
 		"one public URL":   func(k *oidctest.Token) { k.Claims["iss"] = "https://internal.example" },
 		"as an audience":   func(k *oidctest.Token) { k.Claims["aud"] = "other" },
 		"HS256":            func(k *oidctest.Token) { k.Alg = "HS256" },
-		"no ID token":      func(k *oidctest.Token) { k.Missing = true },
 		"encrypts":         func(k *oidctest.Token) { k.Raw = "a.b.c.d.e" },
 	} {
 		s := newSite(t, oidctest.Product{}, nil)
@@ -154,12 +153,14 @@ func TestFaultsOfSignInsPersist(t *testing.T) {
 	}
 }
 
-// Once sign-in has worked, an error in the callback URL counts only if the provider confirms it.
+// An error in the callback URL counts only if the provider confirms it, also before the first sign-in.
 func TestCallbackErrorIsConfirmed(t *testing.T) {
 	s := newSite(t, oidctest.Product{}, nil)
-	if _, err := s.signIn(); err != nil {
-		t.Fatal(err)
+	s.issuer.Next(func(k *oidctest.Token) { k.Missing = true }) // a user can remove the scope openid from their request
+	if _, err := s.signIn(); !errors.Is(err, oidc.ErrRefused) || !strings.Contains(err.Error(), "no ID token") || s.health() != "" {
+		t.Fatalf("without an ID token: got %v and health %q, want only a refusal", err, s.health())
 	}
+	s.now = s.now.Add(time.Minute)
 	report := func() {
 		_, _, err := signIn(t, s.p, s.issuer, nil, func(r *oidc.Return) { r.Code, r.Error = "", "invalid_scope" })
 		if !errors.Is(err, oidc.ErrRefused) {
