@@ -90,8 +90,20 @@ func Open(file string, regions map[rotunda.Region]Point) (*Locator, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s is not a complete MaxMind DB (.mmdb) file; download it again, or unpack it if it is an archive: %w", file, err)
 	}
-	return &Locator{db, regions}, nil
+	l, sampled := &Locator{db, regions}, 0
+	for record := range db.Networks() {
+		if _, _, ok := locationOf(record); ok {
+			return l, nil
+		}
+		if sampled++; sampled == sampleMax {
+			break
+		}
+	}
+	return nil, fmt.Errorf("%s is a database of the type %.80q, which has no locations; use a city or country database", file, db.Metadata.DatabaseType)
 }
+
+// sampleMax is how many networks Open searches for one with a location.
+const sampleMax = 10_000
 
 // The paths of the location fields in the record layouts of MaxMind and DB-IP, ip-location-db, and IPinfo.
 var (
@@ -101,7 +113,10 @@ var (
 
 // locate returns an address's location, and how many kilometres nearer a node must be to justify a redirect.
 func (l *Locator) locate(address netip.Addr) (p Point, gain float64, ok bool) {
-	record := l.db.Lookup(address.Unmap())
+	return locationOf(l.db.Lookup(address.Unmap()))
+}
+
+func locationOf(record maxminddb.Result) (p Point, gain float64, ok bool) {
 	field := func(path []any) (value any) {
 		_ = record.DecodePath(&value, path...) // a field that is missing or has another shape stays nil
 		return value

@@ -68,6 +68,18 @@ func TestBadInput(t *testing.T) {
 	}
 }
 
+// An ASN database is valid, but has none of the fields with a location.
+func TestDatabaseWithoutLocationsIsRefused(t *testing.T) {
+	data, err := os.ReadFile(sample)
+	file := filepath.Join(t.TempDir(), "asn.mmdb")
+	if err != nil || os.WriteFile(file, []byte(strings.NewReplacer("lat", "asn", "country", "network").Replace(string(data))), 0o600) != nil {
+		t.Fatal("cannot copy the sample")
+	}
+	if _, err := Open(file, nil); err == nil || !strings.Contains(err.Error(), "no locations") {
+		t.Errorf("got %v, want a refusal that names the cause", err)
+	}
+}
+
 func FuzzParseRegions(f *testing.F) {
 	f.Add("eu-central 50.1 8.7")
 	f.Add("eu-west: IE")
