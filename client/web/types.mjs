@@ -9,6 +9,9 @@ const here = import.meta.dirname;
 const declaration =
   /(?:^\/\*\*[^\n]*(?:\n [^\n]*)*\n)?^(?:export )?(?:declare )?(?:interface|type|const|function|class|abstract class) (\w+)[^\n]*(?:\n(?!\/\*\*|export|declare|import)[^\n]*)*/gm;
 
+/** The source checks paths against the API's routes. Programs may pass any string, so the public types replace these declarations. */
+const widened = { RoomCall: "type RoomCall = [method: string, path: string, body?: unknown];", RoomPath: "type RoomPath = string;" };
+
 /** clientTypes returns the text of two .d.ts files. The client's is self-contained, and the hooks' imports from it. */
 export async function clientTypes() {
   const out = await mkdtemp(path.join(tmpdir(), "rotunda-types-"));
@@ -37,7 +40,7 @@ async function bundle(entry) {
   const wanted = [...(await read(entry)).own.keys(), ...(await read(entry)).reexports].map((name) => ({ name, file: entry }));
   for (const { name, file } of wanted) {
     const { own, from } = await read(file);
-    const text = own.get(name);
+    const text = Object.hasOwn(widened, name) ? widened[name] : own.get(name);
     if (text === undefined) {
       const other = from.get(name);
       if (other !== undefined) wanted.push({ name, file: path.join(path.dirname(file), other.replace(/\.ts$/, ".d.ts")) });

@@ -39,6 +39,13 @@ test("the client's room types match the OpenAPI schemas", async () => {
   }
 });
 
+test("the client's types let programs call any route of a room", async () => {
+  const types = await readFile(path.join(web, "dist/client/v1.d.ts"), "utf8");
+  assert.match(types, /^ +send: <T>\(\.\.\.call: RoomCall\) => Promise<T>;$/m);
+  assert.match(types, /^ +read: \(path: RoomPath, etag\?: string\) => Promise<Response>;$/m);
+  assert.match(types, /type RoomCall = \[method: string, path: string, body\?: unknown\];/);
+});
+
 test("connect explains an invalid link or token", () => {
   Object.assign(globalThis, { location: { href: "https://blog.example.org/" } });
   assert.throws(() => connect("https://audio.example.org/"), /is not a room's link/);

@@ -50,6 +50,11 @@ export interface NextOccurrence {
   pending: boolean;
 }
 
+/** The arguments of RoomApi.send. */
+type RoomCall = Call<RoomRoutes>;
+/** The path of RoomApi.read. */
+type RoomPath = RoomRoutes["GET"];
+
 /** Caller calls one of the room's routes at the node with the URL base, or at the current one. */
 type Caller = (...call: Call<RoomRoutes, [body?: unknown, base?: string | undefined, etag?: string]>) => Promise<Response>;
 
@@ -65,13 +70,13 @@ export class RoomApi {
     this.#call = call;
   }
 
-  /** send calls one of the room's routes and returns the response body. Parts that load on demand build their calls on it. @internal */
-  send = async <T>(...call: Call<RoomRoutes>): Promise<T> => {
+  /** send calls one of the room's routes and returns the response body. */
+  send = async <T>(...call: RoomCall): Promise<T> => {
     const response = await this.#call(...call);
     return (response.status === 204 ? undefined : await response.json()) as T;
   };
-  /** read gets one of the room's resources. The status is 304 if etag is still its tag. @internal */
-  read = (path: RoomRoutes["GET"], etag = ""): Promise<Response> => this.#call("GET", path, undefined, undefined, etag);
+  /** read gets one of the room's resources. The status is 304 if etag is still its tag. */
+  read = (path: RoomPath, etag = ""): Promise<Response> => this.#call("GET", path, undefined, undefined, etag);
   end = (): Promise<void> => this.#do("POST", "/end");
   /** erase deletes what is known of a room that is over, for good. */
   erase = (): Promise<void> => this.#do("DELETE", "");
