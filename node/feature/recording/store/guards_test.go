@@ -303,12 +303,13 @@ func TestExpiredConsentHidesItsInterpretation(t *testing.T) {
 
 func TestUploadsNeedTheCurrentConsent(t *testing.T) {
 	s, recorder := room.New(testRoom), newCluster(t, "a").stores["a"].Recorder(testRoom)
+	from := time.Now().Add(-time.Hour)
 	mayUpload := func(events ...room.Event) bool {
 		for _, e := range events {
 			e.At, e.User = began.Add(time.Duration(s.Seq)*time.Second), "ada"
 			s.Apply(e)
 		}
-		recorder.SetAudible(func(t time.Time) time.Time { return t }, began, s)
+		recorder.SetAudible(func(t time.Time) time.Time { return t }, from, s)
 		return recorder.coverage[1] != nil
 	}
 	if mayUpload(room.Event{Type: room.EventCreated, Role: rotunda.Host, SSRC: 1}, room.Event{Type: room.EventRecording},
@@ -317,6 +318,23 @@ func TestUploadsNeedTheCurrentConsent(t *testing.T) {
 	}
 	if !mayUpload(room.Event{Type: room.EventRecordAgreed, Count: room.ConsentToBackfill}) {
 		t.Error("a consent does not allow uploads")
+	}
+	// The recorder sees a withdrawal and a new consent together. What was spoken before them must not be uploaded.
+	now := time.Now()
+	recorder.coverage[1].arrive(probedPacket{now.Add(-time.Minute).UnixMicro(), 1, 1})
+	recorder.coverage[1].arrive(probedPacket{now.Add(-10 * time.Second).UnixMicro(), 1, 2500})
+	upload := func(age time.Duration) int {
+		return recorder.backfill(now, backfillRequest{1, []UploadedPacket{{At: now.Add(-age).UnixMilli(), Data: payloads()[0]}}}).Stored
+	}
+	if upload(40*time.Second) != 1 {
+		t.Fatal("audio that did not arrive live is refused before the withdrawal")
+	}
+	from = now
+	if !mayUpload(room.Event{Type: room.EventRecordRefused}, room.Event{Type: room.EventRecordAgreed, Count: room.ConsentToBackfill}) {
+		t.Error("a new consent does not allow uploads")
+	}
+	if upload(30*time.Second) != 0 {
+		t.Error("audio from before a withdrawal is stored under the next consent")
 	}
 	if mayUpload(room.Event{Type: room.EventRecordRefused}) {
 		t.Error("uploads are allowed after a withdrawal")
