@@ -177,7 +177,7 @@ func (r Request) Merge(p Page, archived []*Entry, horizon *SortKey) Page {
 // the prefix of the further rooms that the caller may see. If the result depends on the caller in another way, Shared
 // returns r and no prefix.
 func (r Request) Shared() (shared Request, own string) {
-	if c := r.Query.caller; c.User != "" && c.Room == "" && !c.Operator && !r.Query.filter.Mine {
+	if c := r.Query.caller; c.User != "" && c.Room == "" && !c.Operator && !r.Query.filter.Mine && !r.Query.byBackend() {
 		r.Query.caller, own = Caller{}, UserPrefix(c.User)
 	}
 	return r, own

@@ -53,7 +53,7 @@ func (q Query) hasReplay(e *Entry) bool { return e.Replay && !e.RecordingExpired
 // visible reports whether the caller may see the room in a list.
 func (q Query) visible(e *Entry) bool {
 	switch c := q.caller; {
-	case c.Operator || c.Room == e.ID || c.owns(e):
+	case c.Operator || c.Room == e.ID || c.owns(e) || q.byBackend():
 		return true
 	case q.hasReplay(e):
 		return e.Visibility == "" // publishing a recording overrides the lock, but not the visibility
@@ -62,6 +62,9 @@ func (q Query) visible(e *Entry) bool {
 	}
 	return e.Listed()
 }
+
+// byBackend reports whether a backend looks rooms up by their external ID. The log does not say which backend has created a room.
+func (q Query) byBackend() bool { return q.caller.Backend && q.caller.Room == "" && q.external != "" }
 
 // owns reports whether the room is one of the caller's own. The owner of a private room's recording may no longer be
 // admitted to that room.

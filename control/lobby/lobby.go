@@ -101,11 +101,12 @@ type Query struct {
 }
 
 // Caller identifies the user who requests a list. Unlisted rooms appear only for their host and creator, for tokens
-// that name them, and for operators.
+// that name them, for operators, and for a backend that asks for their external ID.
 type Caller struct {
 	User     rotunda.UserID // empty if anonymous
 	Room     rotunda.RoomID // the room that the token is limited to, if any
 	Operator bool
+	Backend  bool // may create rooms for other users
 }
 
 // For returns the query with c as its caller.

@@ -25,7 +25,7 @@ type (
 		State       room.Phase `query:"state" enum:"scheduled,live,ended" example:"live" doc:"Only rooms in this state."`
 		Tag         string     `query:"tag" maxLength:"128" example:"sea" doc:"Only rooms with this tag."`
 		Search      string     `query:"q" maxLength:"200" example:"tide" doc:"Only rooms whose title, tags or host name contain all of these words."`
-		External    string     `query:"externalId" maxLength:"512" example:"lesson-42" doc:"Only rooms with this external ID."`
+		External    string     `query:"externalId" maxLength:"512" example:"lesson-42" doc:"Only rooms with this external ID. A token with the scope room:assign-host also finds those that lists omit."`
 		Replay      string     `query:"replay" enum:"true,false" example:"true" doc:"Only rooms that have a public replay (true), or only rooms that have none (false). Both values omit cancelled rooms."`
 		Hosts       []string   `query:"host,explode" maxItems:"100" example:"[\"g_7h2k9m4p\"]" doc:"Only rooms of these hosts. Repeat the parameter for each host. A public replay belongs to the user who published it."`
 		OnStage     bool       `query:"onStage" example:"true" doc:"With host, also list the live rooms in which one of those users is on stage."`
@@ -143,7 +143,7 @@ func (a *routes) lobbyQuery(ctx context.Context, in *listCall) (lobby.Query, err
 	}
 	q := a.asOfNow(lobby.NewQuery(tag, in.Search, in.External).Where(f))
 	if c, _ := api.OptionalClaims(ctx); c.User != "" {
-		return q.For(lobby.Caller{User: c.User, Room: c.Room, Operator: c.Operator}), nil
+		return q.For(lobby.Caller{User: c.User, Room: c.Room, Operator: c.Operator, Backend: c.AssignHost}), nil
 	}
 	if presented, placeholder, err := api.IgnoredToken(ctx); in.Mine || placeholder || in.External != "" && presented {
 		return lobby.Query{}, err

@@ -13,6 +13,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/api"
+	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
 )
@@ -138,6 +139,16 @@ func TestLobbyFindsExternalIDs(t *testing.T) {
 	for id, want := range map[string]string{"lesson-42": "Lesson", "lesson-4": ""} {
 		if got := n.want(200, "GET", "/v1/rooms?externalId="+id, "", ""); titles(got) != want {
 			t.Errorf("externalId %s: got %s, want %q", id, got.raw, want)
+		}
+	}
+
+	// The backend also finds a room that lists omit, but only by its external ID.
+	backend := bearer(t, "backend", func(c *token.Claims) { c.AssignHost = true })
+	n.want(201, "POST", "/v1/rooms", backend, `{"title":"Exam","externalId":"exam","visibility":"unlisted","host":{"id":"grace","name":"Grace"}}`)
+	waitFor(t, "the backend finds its room", func() bool { return titles(n.want(200, "GET", "/v1/rooms?externalId=exam", backend, "")) == "Exam" })
+	for query, caller := range map[string]string{"externalId=exam": ada, "q=exam": backend} {
+		if got := n.want(200, "GET", "/v1/rooms?"+query, caller, ""); titles(got) != "" {
+			t.Errorf("%s: got %s, want no room", query, got.raw)
 		}
 	}
 }
