@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"time"
 
+	"rotunda"
 	"rotunda/node/audio/opus/ogg"
 	"rotunda/node/audio/pcm"
 )
@@ -81,5 +82,5 @@ func (w *wavLength) played() time.Duration {
 		return 0
 	}
 	samples := (w.size - int64(len(w.header.kept)-len(rest))) / int64(d.BlockSize())
-	return time.Duration(samples) * time.Millisecond / (pcm.Rate / 1000)
+	return rotunda.DurationOf(samples)
 }

@@ -54,6 +54,7 @@ func init() {
 }
 
 func main() {
+	cli.HideSecrets()
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	reloads := len(os.Args) > 1 && os.Args[1] == serve.NodeVerb // it reads its configuration again
 	if !reloads && !signal.Ignored(syscall.SIGHUP) {            // nohup wants us to live on

@@ -204,8 +204,8 @@ func (g *guide) run(m machine, folder, begin string) {
 			command = regexp.MustCompile(`(/r/|trace )[0-9a-z]{12}`).ReplaceAllString(command, "${1}"+g.room)
 		}
 		var got string
-		if strings.HasPrefix(command, "rotunda speak ") { // keep the speaker running for the commands that follow
-			got = m.startCommand(folder, command)
+		if strings.Contains(command, "rotunda speak ") { // keep the speaker running for the commands that follow
+			got = m.startCommand(folder, "env "+command)
 			if found := rooms.FindStringSubmatch(got); found != nil {
 				g.room = found[1]
 			}
@@ -310,7 +310,7 @@ func TestGuide(t *testing.T) {
 	g.run(fra, "/", "rotunda health --ready")
 	g.run(desk, "/root", "rotunda token")
 	g.inviteHost(fra, iad)
-	g.run(fra, "/", "rotunda speak")
+	g.run(fra, "/", "ROTUNDA_TOKEN=")
 	g.run(sin, "/", "rotunda drain --self")
 
 	check := func(m machine, want string, text string) {

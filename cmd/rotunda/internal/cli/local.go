@@ -23,7 +23,7 @@ const EnvDomain = "ROTUNDA_DOMAIN"
 func ConfigEnviron() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool {
 		name, _, _ := strings.Cut(v, "=")
-		return name == EnvJoin || name == EnvJoinToken || name == EnvJoinTokenFile || name == EnvDomain || name == admin.EnvKeyFile
+		return slices.Contains([]string{EnvJoin, EnvJoinToken, EnvJoinTokenFile, EnvDomain, EnvLink, EnvToken, admin.EnvKeyFile}, name)
 	})
 }
 

@@ -102,7 +102,7 @@ func newBench(t *cli.Terminal) *cobra.Command {
 		Use:   "bench ROOM_URL|WHEP_URL|NODE_URL",
 		Short: "Load-test a room or a WHEP endpoint",
 		Long:  benchHelp,
-		Args:  cli.OneArgument,
+		Args:  cli.OneLink,
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.Rooms > 0 && !c.Flags().Changed("listeners") {
 				o.Listeners = 2
@@ -110,7 +110,7 @@ func newBench(t *cli.Terminal) *cobra.Command {
 			if o.talk.kind != "" && !c.Flags().Changed("speakers") {
 				o.Speakers = 3
 			}
-			return runBench(c.Context(), t, args[0], o)
+			return runBench(c.Context(), t, cli.WithLink(args)[0], o)
 		},
 	}
 	c.Flags().IntVar(&o.Listeners, "listeners", 100, "number of listeners")
@@ -124,7 +124,7 @@ func newBench(t *cli.Terminal) *cobra.Command {
 	c.Flags().IntVar(&o.Sample, "sample", 50, "decrypt one in this many packets per listener")
 	c.Flags().DurationVar(&o.PacketMax, "packet-max", 0, "maximum audio per packet, such as 20ms (default: chosen by the server)")
 	c.Flags().BoolVar(&o.Raw, "raw", true, "also measure a bare send loop as a baseline")
-	c.Flags().StringVar(&o.Token, "token", "", "bearer token that the listeners share if they have no feeds (default: each is a guest); with --rooms, for creating rooms")
+	c.Flags().StringVar(&o.Token, "token", "", "bearer token that the listeners share if they have no feeds (default: each is a guest); with --rooms, for creating rooms (default: $"+cli.EnvToken+")")
 	c.Flags().BoolVar(&o.Wait, "wait", false, "connect before a scheduled room starts, and begin measuring when it starts")
 	c.Flags().BoolVar(&o.hls, "hls", false, "listen to HLS segments, through the CDN if the mesh has one")
 	c.Flags().BoolVar(&o.feeds, "feeds", true, "open an event feed for each listener of a room")
@@ -206,7 +206,7 @@ func endpointOf(ctx context.Context, link string, o *benchOptions) (*url.URL, er
 	if err != nil || at.Room != "" {
 		return nil, cli.Usagef("%q is not a node URL: --rooms requires one, such as http://127.0.0.1:8080", link)
 	}
-	o.Token = cmp.Or(o.Token, at.Token)
+	o.Token = cmp.Or(o.Token, at.Token, cli.EnvironToken())
 	return url.Parse(at.Base)
 }
 

@@ -24,10 +24,10 @@ const envRecognizerKey = "RECOGNIZER_API_KEY"
 const captionHelp = `Caption a room with a speech recognizer. The command recognizes each speaker separately, posts the lines as
 machine captions and prints them.
 
-  rotunda caption ROOM_URL --token "$TOKEN" -- pocketsphinx_continuous -infile /dev/stdin
-  rotunda caption ROOM_URL --token "$TOKEN" --server http://127.0.0.1:8178/inference --lang de
-  rotunda caption ROOM_URL --token "$TOKEN" --server https://api.openai.com/v1 --api-key-file openai.key
-  rotunda caption ROOM_URL --token "$TOKEN" --server ws://127.0.0.1:2700
+  rotunda caption ROOM_URL -- pocketsphinx_continuous -infile /dev/stdin
+  rotunda caption ROOM_URL --server http://127.0.0.1:8178/inference --lang de
+  rotunda caption ROOM_URL --server https://api.openai.com/v1 --api-key-file openai.key
+  rotunda caption ROOM_URL --server ws://127.0.0.1:2700
 
 The recognizer is one of these:
   a command after --    reads 16 kHz signed 16-bit little-endian mono PCM and prints one line per utterance
@@ -39,10 +39,12 @@ A server's API key comes from --api-key-file or from the environment variable ` 
 The token needs the scope room:caption or room:manage, or must belong to a host or co-host. Its user is shown
 as a bot, and that user's own speech is not captioned, so sign a token for a separate user:
 
-  rotunda token --sub captions --name Captions --room ROOM --caption
+  export ROTUNDA_TOKEN=$(rotunda token --sub captions --name Captions --room ROOM --caption)
 
 The command waits for a scheduled room to start, changes nodes if its node fails or is drained, and exits with
-status 0 when the room ends. See docs/use/machine-captions.md.`
+status 0 when the room ends. See docs/use/machine-captions.md.
+
+` + cli.SecretsHelp
 
 type captionOptions struct {
 	recognizer           recognize.Config
@@ -61,11 +63,13 @@ func newCaption(t *cli.Terminal) *cobra.Command {
 			if dash := c.ArgsLenAtDash(); dash >= 0 {
 				args = args[:dash]
 			}
-			return cli.OneArgument(c, args)
+			return cli.OneLink(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			o.recognizer.Command = args[1:]
-			options, err := o.parse(args[0])
+			if dash := c.ArgsLenAtDash(); dash >= 0 {
+				args, o.recognizer.Command = args[:dash], args[dash:]
+			}
+			options, err := o.parse(cli.WithLink(args)[0])
 			if err != nil {
 				return cli.UsageError{Err: err}
 			}
@@ -79,7 +83,7 @@ func newCaption(t *cli.Terminal) *cobra.Command {
 	c.Flags().StringVar(&o.keyFile, "api-key-file", "", "`file` with the server's API key (default: $"+envRecognizerKey+")")
 	c.Flags().StringVar(&o.lang, "lang", "", "language of the speech, as a BCP 47 `tag` such as en or pt-BR (default: the room's caption language)")
 	c.Flags().IntVar(&o.speakers, "speakers", recognize.DefaultSpeakersMax, "how many speakers are recognized at once")
-	c.Flags().StringVar(&o.token, "token", "", "access token (default: the token in the link)")
+	c.Flags().StringVar(&o.token, "token", "", "access token (default: the token in the link, or $"+cli.EnvToken+")")
 	c.Flags().BoolVar(&o.json, "json", false, "print each line as JSON")
 	return c
 }
@@ -89,7 +93,7 @@ func (o captionOptions) parse(link string) (c captioner.Options, err error) {
 	if c.At, err = api.ParseLink(link); err != nil {
 		return c, err
 	}
-	c.At.Token, c.SpeakersMax = cmp.Or(o.token, c.At.Token), o.speakers
+	c.At.Token, c.SpeakersMax = cmp.Or(o.token, c.At.Token, cli.EnvironToken()), o.speakers
 	switch {
 	case c.At.Room == "":
 		return c, cli.Usagef("%q does not name a room: append /r/ROOM", link)
@@ -100,7 +104,7 @@ func (o captionOptions) parse(link string) (c captioner.Options, err error) {
 	case o.speakers < 1:
 		return c, cli.Usagef("--speakers %d: must be at least 1", o.speakers)
 	case c.At.Token == "":
-		return c, cli.Usagef("posting captions requires --token: sign one with `rotunda token --sub captions --room %s --caption`", c.At.Room)
+		return c, cli.Usagef("posting captions requires --token or "+cli.EnvToken+": sign one with `rotunda token --sub captions --room %s --caption`", c.At.Room)
 	}
 	if o.lang != "" {
 		if c.Language, err = caption.ParseLanguage(o.lang); err != nil {

@@ -59,8 +59,10 @@ The exit status is 1 if no audio arrived at all.
 
 Listening starts at the link's node and moves to the nearest one without a gap, unless --pin is given.
 If the node fails or is drained, the command switches to another one and counts any gap as missing.
-Without a token in --token or in the link, you join as a guest if the node allows guests.`,
-		Args: cli.OneArgument,
+Without a token, you join as a guest if the node allows guests.
+
+` + cli.SecretsHelp,
+		Args: cli.OneLink,
 		RunE: func(c *cobra.Command, args []string) error {
 			if c.Flags().Changed("pcm") {
 				if err := checkPCMRate(o.pcm); err != nil {
@@ -77,7 +79,7 @@ Without a token in --token or in the link, you join as a guest if the node allow
 			case o.rewind > 0 && o.out == "":
 				return cli.Usagef("--rewind requires --out")
 			}
-			return listen(c.Context(), t, args[0], o)
+			return listen(c.Context(), t, cli.WithLink(args)[0], o)
 		},
 	}
 	c.Flags().StringVar(&o.out, "out", "", "Ogg Opus file to write, or - for stdout")
@@ -122,7 +124,7 @@ func listen(ctx context.Context, t *cli.Terminal, link string, o listenOptions) 
 	if t.ErrIsTerminal {
 		output.Meter = t.Err
 	}
-	at.Token = cmp.Or(o.token, at.Token)
+	at.Token = cmp.Or(o.token, at.Token, cli.EnvironToken())
 	summary, err := participant.Listen(ctx, participant.ListenOptions{
 		At: at, Name: o.name, Language: o.language, Sink: output, Duration: o.duration, Rewind: o.rewind, Log: log,
 		Placement: placement(o.pin || at.Pin, o.retryFor),

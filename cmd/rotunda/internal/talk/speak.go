@@ -28,12 +28,7 @@ type speakOptions struct {
 	keep, pin, agree, level  bool
 }
 
-func newSpeak(t *cli.Terminal) *cobra.Command {
-	var o speakOptions
-	c := &cobra.Command{
-		Use:   "speak ROOM_URL (--file talk.wav | --pcm 16000 | --tone 440)",
-		Short: "Speak in a room from the terminal",
-		Long: `Send audio to a room from a file, a pipe, or a test tone.
+const speakHelp = `Send audio to a room from a file, a pipe, or a test tone.
 
   rotunda speak http://127.0.0.1:8080/r/k3v9 --file talk.wav --level --name Ada
   espeak-ng --stdout "Good evening" | rotunda speak http://127.0.0.1:8080/r/k3v9 --file -
@@ -46,7 +41,7 @@ signed 16-bit little-endian mono PCM, from stdin unless --file is given. If live
 behind, the command catches up by shortening pauses.
 
 If you are not on stage, the command asks to speak and waits for a host's approval. A speaker link
-(ROOM_URL#speak=KEY) puts you on stage immediately. Without a token in --token or in the link, you join
+(ROOM_URL#speak=KEY) puts you on stage immediately. Without a token, you join
 as a guest if the node allows guests.
 
 Given a node's URL instead of a room's, the command creates a room with you as its host and prints its link.
@@ -59,8 +54,17 @@ room turns it down.
 
 In a recorded room your audio is left out of the recording unless you give --agree.
 
-Speaking starts at the link's node and moves to the nearest one without a gap, unless --pin is given.`,
-		Args: cli.OneArgument,
+Speaking starts at the link's node and moves to the nearest one without a gap, unless --pin is given.
+
+` + cli.SecretsHelp
+
+func newSpeak(t *cli.Terminal) *cobra.Command {
+	var o speakOptions
+	c := &cobra.Command{
+		Use:   "speak ROOM_URL (--file talk.wav | --pcm 16000 | --tone 440)",
+		Short: "Speak in a room from the terminal",
+		Long:  speakHelp,
+		Args:  cli.OneLink,
 		RunE: func(c *cobra.Command, args []string) error {
 			if o.duration < 0 {
 				return cli.Usagef("--duration %v is negative", o.duration)
@@ -74,7 +78,7 @@ Speaking starts at the link's node and moves to the nearest one without a gap, u
 			if in, ok := t.In.(*os.File); ok && o.file == "-" && cli.IsTerminal(in) {
 				return cli.Usagef("refusing to read audio from a terminal: use a pipe, as in `espeak-ng --stdout Hello | rotunda speak … --file -`")
 			}
-			return speak(c.Context(), t, args[0], o)
+			return speak(c.Context(), t, cli.WithLink(args)[0], o)
 		},
 	}
 	c.Flags().StringVar(&o.file, "file", "", "audio file or pipe to stream, or - for stdin; formats other than WAV, MP3 and Ogg Opus need ffmpeg")
@@ -115,7 +119,7 @@ func speak(ctx context.Context, t *cli.Terminal, link string, o speakOptions) er
 	case at.Room != "" && o.hitless != "":
 		return cli.Usagef("--hitless is for a new room, and %s already exists", at.Room)
 	}
-	at.Token = cmp.Or(o.token, at.Token)
+	at.Token = cmp.Or(o.token, at.Token, cli.EnvironToken())
 	err = participant.Speak(ctx, participant.SpeakOptions{
 		At: at, Name: o.name, Log: t.Logger(), Placement: placement(o.pin || at.Pin, o.retryFor),
 		Source: source.Options{File: o.file, PCM: o.pcm, Stdin: t.In, Level: o.level, Tone: o.tone, Duration: o.duration},
