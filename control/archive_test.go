@@ -149,7 +149,7 @@ func TestArchivedRoomsChangeAndExpire(t *testing.T) {
 		if _, listed := n.Room(erased); listed || !bytes.Contains(archiveRows(t, log), []byte("Secret")) {
 			t.Fatal("the oldest rooms were not archived")
 		}
-		if ids, err := n.ArchivedRecordings(t.Context()); err != nil || !slices.Equal(ids, []rotunda.RoomID{replay}) {
+		if ids, err := n.ArchivedRecordings(t.Context()); err != nil || len(ids) != 1 || ids[0].ID != replay {
 			t.Errorf("the archived recordings are %v, %v; want only %s", ids, err, replay)
 		}
 		if s, found := n.Find(t.Context(), erased); !found || s.Title != "Secret" {

@@ -149,7 +149,7 @@ func (c *Control) EachArchived(ctx context.Context, visit func(Summary)) error {
 
 // ArchivedRecordings returns the archived rooms that have a recording, as far as this node can read them. It decodes no others.
 // After an error, the list is incomplete.
-func (c *Control) ArchivedRecordings(ctx context.Context) (ids []rotunda.RoomID, err error) {
+func (c *Control) ArchivedRecordings(ctx context.Context) (all []room.Summary, err error) {
 	for after := ""; ; {
 		rows, err := c.readArchive(ctx, func(ctx context.Context, t eventlog.Table) ([]eventlog.Row, error) {
 			return t.Scan(ctx, archivedPrefix, after, eventlog.ScanMax)
@@ -159,11 +159,11 @@ func (c *Control) ArchivedRecordings(ctx context.Context) (ids []rotunda.RoomID,
 				continue
 			}
 			if e := c.decodeArchived([]eventlog.Row{row}); len(e) > 0 && e[0].Recorded {
-				ids = append(ids, e[0].ID)
+				all = append(all, e[0].Summary)
 			}
 		}
 		if len(rows) < eventlog.ScanMax {
-			return ids, err
+			return all, err
 		}
 	}
 }

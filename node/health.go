@@ -53,6 +53,14 @@ func (n *Node) registerProblems() {
 		return n.expiryWarnings(tlsreload.KindCA, tlsreload.KindIssuer, tlsreload.KindJoinToken)
 	})
 	l.Register(problem.Expiry, func() []string { return n.expiryWarnings(tlsreload.KindNode, tlsreload.KindWeb) })
+	l.RegisterOne(problem.Recording, func() string {
+		if s := n.services.Load(); s != nil {
+			if losses, ok := feature.Find[feature.Losses](s.features); ok {
+				return losses.LossProblem()
+			}
+		}
+		return ""
+	})
 	l.Register(problem.Maintenance, func() (texts []string) {
 		for _, f := range n.jobs.Failing() {
 			texts = append(texts, f.String())

@@ -35,6 +35,7 @@ const (
 	Gossip         Kind = "gossip"
 	Dependency     Kind = "dependency"
 	Webhook        Kind = "webhook"
+	Recording      Kind = "recording"
 	Maintenance    Kind = "maintenance"
 	Budget         Kind = "budget"
 	Backup         Kind = "backup"
@@ -44,7 +45,7 @@ const (
 // Kinds lists the kinds that a node reports, beginning with what users experience.
 var Kinds = []Kind{
 	Stalled, Unhealthy, Audio, Isolated, LogSplit, LogUnavailable, LogStorage, LogAtRisk, DNS, LinkDown, Full, Capacity, LinkImpaired,
-	Settings, HTTPS, Certificate, Expiry, Clock, Gossip, Dependency, Webhook, Maintenance, Budget, Backup, OneMachine,
+	Settings, HTTPS, Certificate, Expiry, Clock, Gossip, Dependency, Webhook, Recording, Maintenance, Budget, Backup, OneMachine,
 }
 
 // Problem is something that an operator should fix.

@@ -80,3 +80,9 @@ type TransportMinutes struct {
 	Transport                                      string
 	Good, Speaker, Cascade, Node, Network, Unknown float64
 }
+
+// Losses reports the recordings that have lost audio.
+type Losses interface {
+	// LossProblem returns a problem for the health checks, or "". It does no I/O, and names no room, because anyone may read them.
+	LossProblem() string
+}

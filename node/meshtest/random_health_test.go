@@ -90,12 +90,22 @@ func (s *story) findings() (found []finding) {
 			found = append(found, finding{at, problem.Problem{Kind: notReady, Text: err.Error()}})
 		}
 		for _, p := range health.Problems {
+			if p.Kind == problem.Recording && s.damagedRecording() {
+				continue
+			}
 			if !strings.Contains(p.Text, "clock has jumped") || !s.forgotClock(at) {
 				found = append(found, finding{at, p})
 			}
 		}
 	}
 	return found
+}
+
+// damagedRecording reports whether a fault has damaged a file of a recording. If that was the only copy, the problem outlasts the fault.
+func (s *story) damagedRecording() bool {
+	s.history.mu.Lock()
+	defer s.history.mu.Unlock()
+	return slices.ContainsFunc(s.faults, func(f *fault) bool { return f.cause&fileLost != 0 && strings.Contains(f.name, "recordings") })
 }
 
 // forgotClock reports whether a node has lost the stored time while its clock was wrong. It then cannot tell the correction from a jump.

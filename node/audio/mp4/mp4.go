@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"time"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/pmp4"
@@ -15,8 +16,11 @@ import (
 	"rotunda/node/audio/opus"
 )
 
-// ErrTooLong reports that the audio exceeds the 32-bit duration of an MP4 track, about one day.
-var ErrTooLong = errors.New("the audio is too long for an MP4 file")
+// LengthMax is the length that fits the 32-bit duration of an MP4 track.
+const LengthMax = 24*time.Hour + 51*time.Minute
+
+// ErrTooLong reports that the audio exceeds LengthMax.
+var ErrTooLong = errors.New("an MP4 file holds at most 24 h 51 min")
 
 // Write copies the packets of the Ogg Opus file src to w as MP4. It reads src twice, first to build the sample table.
 func Write(w io.Writer, src io.ReadSeeker) error {

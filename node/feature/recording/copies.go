@@ -42,7 +42,10 @@ func (c copies) locate(ctx context.Context) []Location {
 		}
 	}
 	archived, _ := c.host.Control.ArchivedRecordings(ctx) // without the log, only reachable copies are listed
-	all := c.store.Locate(ctx, nodes, append(ended, archived...))
+	for _, s := range archived {
+		ended = append(ended, s.ID)
+	}
+	all := c.store.Locate(ctx, nodes, ended)
 	for i := range all {
 		all[i].Regions, _ = c.host.Control.Fence(all[i].Room)
 	}

@@ -73,6 +73,8 @@ func (l library) export(ctx context.Context, s *room.State, language string, tag
 			return RecordedFile{}, errors.Join(err, f.File.Close())
 		}
 		return withTags(f, podcast.Splice{Length: replaces, Data: head}), nil
+	case format == FormatM4A && tags.Length > mp4.LengthMax:
+		return RecordedFile{}, mp4.ErrTooLong
 	case format == FormatM4A:
 		remux := func(_ context.Context, dst io.Writer, src *os.File) error { return mp4.Write(dst, src) }
 		f, err := l.store.Derived(ctx, s.ID, language, store.Derivation{Name: fmt.Sprint(exportVersion, " m4a"), Write: remux})

@@ -90,11 +90,12 @@ func open(h *feature.Host) (feature.Feature, error) {
 			g, ctx := errgroup.WithContext(ctx)
 			g.Go(func() error { return st.Run(ctx) })
 			g.Go(func() error { return announcer{h, st}.run(ctx) })
+			g.Go(func() error { return audit(ctx, h, st) })
 			g.Go(func() error { return resumer.run(ctx) })
 			g.Go(func() error { return a.plays.run(ctx) })
 			return g.Wait()
 		},
-		Provides: provided{a, attachments{st}, copies, newPreviews(h, files)},
+		Provides: provided{a, attachments{st}, copies, newPreviews(h, files), losses{st}},
 	}, nil
 }
 
@@ -104,6 +105,7 @@ type provided struct {
 	feature.Attachments
 	drain.Holder
 	webserver.Replays
+	feature.Losses
 }
 
 // attachments implements feature.Attachments.

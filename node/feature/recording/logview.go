@@ -85,6 +85,9 @@ func (l logView) room(ctx context.Context, id rotunda.RoomID) (r store.Room, err
 			l.submitWithdrawal(id, room.WithdrawConsent{User: u})
 		}
 	}
+	// A recording without audio measures one second. A withdrawal may have removed all audio that the last measurement included.
+	measured := s.Recording.Changed == 0 && maps.Equal(r.Withdrawn, s.Recording.Withdrawn)
+	r.HadAudio = s.Recording.Duration > 1 && (measured || len(r.Withdrawn) == 0)
 	r.Owner, _ = s.RecordingOwner()
 	r.Expired = s.RecordingExpired(l.now(), l.keep)
 	r.Runs, r.Outages, r.Dropped = expectedRuns(s, r.Speakers), s.Recording.Outages, s.Recording.Edit.Dropped

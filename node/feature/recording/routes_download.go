@@ -17,6 +17,8 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
+	"rotunda/node/audio/mp4"
+	"rotunda/node/feature/recording/store"
 	"rotunda/node/webserver/preview"
 )
 
@@ -53,7 +55,7 @@ func (a *routes) registerDownloads() {
 			"guests are not allowed or the recording is private; a download token is sufficient. The first request waits until the file is built. "+
 			"A 404 error of type nothing-kept gives the cause in its detail field. Unknown query parameters are ignored.", "audio/ogg"), as(FormatOpus))
 	api.RegisterStream(a, file("getRecordingMP4", root+".m4a", "Download a recording as MP4",
-		"The same Opus packets in an MP4 file, for older versions of Safari. Otherwise like recording.opus.", "audio/mp4"), as(FormatM4A))
+		"The same Opus packets in an MP4 file, for older versions of Safari. It returns 404 if the recording is longer than 24 h 51 min. Otherwise like recording.opus.", "audio/mp4"), as(FormatM4A))
 	api.RegisterStream(a, file("getRecordingFile", root+"/files/{name}", "Download a recording under a file name",
 		"For programs that name a download after its URL. Only the extension matters: .opus, .m4a, or .mp3 where ffmpeg is installed. Otherwise like recording.opus.",
 		"audio/ogg", "audio/mp4", "audio/mpeg"),
@@ -136,9 +138,17 @@ func withdrawn(before, after *room.State) bool {
 }
 
 func (a *routes) serveFile(w http.ResponseWriter, r *http.Request, s *room.State, channel string, format AudioFormat) error {
+	if index, err := a.files.Index(r.Context(), s.ID, channel); err != nil {
+		return a.recordingError(s, err)
+	} else if index.OnlyGaps() { // a podcast app would keep the silence
+		return fmt.Errorf("the recording has only gaps: %w", store.ErrUnavailable)
+	}
 	f, name, err := a.files.Export(r.Context(), s, channel, format)
 	if errors.Is(err, errors.ErrUnsupported) {
 		return fmt.Errorf("%w: this node needs ffmpeg to make %s files", api.ErrNothingKept, format)
+	}
+	if errors.Is(err, mp4.ErrTooLong) {
+		return fmt.Errorf("%w: %w; download the recording as .opus or .mp3", api.ErrNothingKept, err)
 	}
 	if err != nil {
 		return a.recordingError(s, err)

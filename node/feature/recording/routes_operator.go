@@ -16,7 +16,7 @@ type (
 		Title       string           `json:"title,omitempty" example:"What the tide leaves behind" doc:"The room's title. Omitted if the room ended over a week ago or is restricted to other regions."`
 		HostName    string           `json:"hostName,omitempty" example:"Ada" doc:"The host's name. Omitted like the title."`
 		EndedAt     *time.Time       `json:"endedAt,omitempty" doc:"When the room ended. Omitted like the title, and for a live room."`
-		State       string           `json:"state" example:"ok" doc:"One of ok, live, single, incomplete, unavailable, unknown, deleting and unchecked, as in rotunda recordings list."`
+		State       string           `json:"state" example:"ok" doc:"One of ok, live, single, incomplete, damaged, unavailable, unknown, deleting and unchecked, as in rotunda recordings list."`
 		Nodes       []rotunda.NodeID `json:"nodes" nullable:"false" doc:"The reachable nodes that have a copy."`
 		Unreachable []rotunda.NodeID `json:"unreachable,omitempty" nullable:"false" doc:"The nodes that should have a copy and did not respond."`
 		Bucket      bool             `json:"bucket" example:"false" doc:"Whether the recording is in the bucket."`

@@ -67,6 +67,7 @@ func (s *Services) holdings(r *http.Request, _ None) (Holdings, error) {
 type Recording struct {
 	Room rotunda.RoomID `json:"room"`
 	// State is one of ok, live, single (one copy), incomplete (a holder with audio of its own is unreachable),
+	// damaged (some audio is unreadable on all holders),
 	// unavailable (no copy is reachable), unknown (the log does not know the recording), deleting, and unchecked (the
 	// log cannot be read on this node).
 	State       string           `json:"state"`

@@ -9,16 +9,20 @@ export function Replay({ room }: { room: string }): JSX.Element {
   const { api } = useSession();
   const [url, setUrl] = useState("");
   const [status, setStatus] = useState("If it is private, the audit log records that you played it.");
-  const play = async () => {
+  const [format, setFormat] = useState(0);
+  const formats = replayFormats();
+  const play = async (next = 0) => {
+    setFormat(next);
     setStatus("Loading…");
     try {
-      setUrl(await api.replay(room, replayFormats()[0] ?? "opus"));
+      setUrl(await api.replay(room, formats[next] ?? "opus"));
       setStatus("");
     } catch (error) {
       setStatus(explain(error));
     }
   };
   const fail = () => {
+    if (format + 1 < formats.length) return void play(format + 1); // a very long recording has no MP4 file
     setUrl("");
     setStatus("The replay could not be played. It may have no audio, or the node that stores it may be unavailable.");
   };

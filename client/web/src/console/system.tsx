@@ -201,6 +201,7 @@ const recordingStates: Record<string, [Tone, string]> = {
   live: ["good", "Recording"],
   single: ["warn", "Only one copy"],
   incomplete: ["warn", "Incomplete"],
+  damaged: ["bad", "Damaged"],
   unavailable: ["bad", "Unavailable"],
   deleting: ["idle", "Being deleted"],
 };

@@ -36,7 +36,8 @@ The states are:
   live         the room has not ended
   single       on one node only
   incomplete   an unreachable node may have audio that the others lack
-  unavailable  no copy is reachable
+  damaged      a part is unreadable on every holder, and is a gap in the replay
+  unavailable  no copy is reachable, or every copy is missing
   unknown      the control log does not know the recording; it is kept and not served
   deleting     erased, deleted or expired, and not yet removed everywhere
   unchecked    the node at --admin cannot read the room's log`,

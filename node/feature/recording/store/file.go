@@ -317,6 +317,9 @@ func (b *builder) buildFile(ctx context.Context, id rotunda.RoomID, room Room, l
 		if _, err := b.surveyor.review(ctx, id, room, v); err != nil {
 			return err
 		}
+		if room.HadAudio && !hasFrames(stored) {
+			return errLost
+		}
 		gaps := room.gaps(language, stored, v.known.Losses)
 		if len(gaps) == 0 || v.incomplete() && p.writer == nil {
 			return played
@@ -325,14 +328,14 @@ func (b *builder) buildFile(ctx context.Context, id rotunda.RoomID, room Room, l
 		if p.Gaps = gaps; p.writer != nil {
 			return played
 		}
-		// All audio is lost. A silent frame gives the gaps a file.
+		// All audio is lost. A silent frame gives the gaps a file (see Index.OnlyGaps).
 		if err := p.frame(w, segment.TicksOf(gaps[0].From.UnixMicro()), &rotunda.Frame{Payload: opus.Silence()}); err != nil || p.writer == nil {
 			return ErrNone
 		}
 		return p.writer.Close()
 	}
 	path, err := "", ErrNone
-	if len(from.tracks)+len(v.known.Losses)+len(room.Runs)+len(room.Outages) > 0 {
+	if len(from.tracks)+len(v.known.Losses)+len(room.Runs)+len(room.Outages) > 0 || room.HadAudio {
 		path, err = b.cache(id, write, func(hash string) (string, error) {
 			p.Uploads = uploads()
 			path, err := b.place(ctx, id, room, language, hash, v)
@@ -343,6 +346,17 @@ func (b *builder) buildFile(ctx context.Context, id rotunda.RoomID, room Room, l
 		})
 	}
 	return b.noteIncomplete(id, language, v, path, err)
+}
+
+func hasFrames(stored map[voice]sessions) bool {
+	for _, s := range stored {
+		for _, spans := range s {
+			if len(spans) > 0 {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // noteIncomplete returns the result of a build from the view v. If v is incomplete, it records when to build again.

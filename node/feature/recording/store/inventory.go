@@ -15,6 +15,7 @@ type Inventory map[rotunda.RoomID]int64
 type Location struct {
 	Room rotunda.RoomID `json:"room"`
 	// State is one of ok, live, single (fewer than two complete copies), incomplete (a holder with audio of its own is unreachable),
+	// damaged (some audio is unreadable on all holders),
 	// unavailable (no copy is reachable), unknown (the log does not know the recording), deleting, and unchecked (the
 	// log cannot be read on this node).
 	State       string           `json:"state"`
@@ -88,7 +89,7 @@ func (s *Store) Locate(ctx context.Context, nodes []rotunda.NodeID, rooms []rotu
 		slots <- struct{}{}
 		requests.Go(func() {
 			defer func() { <-slots }()
-			l.State = s.surveyor.locate(ctx, l)
+			l.State = s.locate(ctx, l)
 			slices.Sort(l.Nodes)
 		})
 	}
@@ -102,8 +103,8 @@ func (s *Store) Locate(ctx context.Context, nodes []rotunda.NodeID, rooms []rotu
 }
 
 // locate completes l by asking the room's holders, and returns its state. The state is empty if the room has no audio.
-func (sv *surveyor) locate(ctx context.Context, l *Location) string {
-	room, err := sv.catalog.room(ctx, l.Room)
+func (s *Store) locate(ctx context.Context, l *Location) string {
+	room, err := s.catalog.room(ctx, l.Room)
 	switch stored := len(l.Nodes) > 0 || l.Bucket; {
 	case !stored && (err != nil || room.Delete != "" || room.Unknown):
 		return ""
@@ -114,15 +115,12 @@ func (sv *surveyor) locate(ctx context.Context, l *Location) string {
 	case room.Unknown:
 		return "unknown"
 	}
-	v, err := sv.survey(ctx, l.Room, room, fastLimits)
+	v, err := s.surveyor.survey(ctx, l.Room, room, fastLimits)
 	if err != nil {
 		return "unchecked"
 	}
-	for _, node := range room.withoutBucket().Others {
-		if _, ok := v.peers[node]; !ok && (sv.cfg.Removed == nil || !sv.cfg.Removed(node)) {
-			l.Unreachable = append(l.Unreachable, node)
-		}
-	}
+	l.Unreachable = v.unreachable(s.cfg, room)
+	damaged := s.auditor.judge(ctx, l.Room, room, v)
 	uploaded := map[rotunda.NodeID]int64{}
 	for _, o := range v.bucket.objects {
 		uploaded[o.node] += o.Size
@@ -130,10 +128,12 @@ func (sv *surveyor) locate(ctx context.Context, l *Location) string {
 	}
 	l.Bucket = len(uploaded) > 0
 	switch none := len(l.Nodes) == 0 && !l.Bucket; {
-	case none && len(v.missing)+len(v.lost)+len(v.known.Losses) == 0 && len(room.Runs) == len(room.pendingRuns()) && v.empty():
+	case none && !damaged && len(v.missing)+len(v.lost)+len(v.known.Losses) == 0 && len(room.Runs) == len(room.pendingRuns()) && v.empty():
 		return ""
 	case none:
 		return "unavailable"
+	case damaged:
+		return "damaged"
 	case !room.Ended:
 		return "live"
 	case len(v.missing) > 0:

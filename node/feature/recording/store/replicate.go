@@ -42,6 +42,7 @@ type replicator struct {
 	surveyor  *surveyor
 	comparer  *comparer
 	uploader  *uploader
+	auditor   *auditor
 
 	rooms    perRoom[replication]
 	copying  chan rotunda.RoomID // rooms to copy; requests are dropped when it is full, and peers repeat them
@@ -107,6 +108,7 @@ func (r *replicator) replicateRoom(ctx context.Context, now time.Time, id rotund
 			}
 		}
 		st = r.noteReplicas(now, id, v)
+		r.auditor.judge(ctx, id, room, v)
 		behind := room.Ended && !inBucket && r.completeCopies(ctx, id, room, v, peers)
 		r.rooms.update(id, func(st *replication) { st.behind = behind })
 	}
@@ -164,8 +166,10 @@ func (r *replicator) noteReplicas(now time.Time, id rotunda.RoomID, v *view) rep
 	})
 }
 
-// contentDigest identifies the audio, the attachment and the confirmations of a holder.
-func (l listing) contentDigest() string { return Digest(l.digest(), l.Attachment, l.State.Covers) }
+// contentDigest identifies the audio, the attachment, the confirmations and the losses of a holder.
+func (l listing) contentDigest() string {
+	return Digest(l.digest(), l.Attachment, l.State.Covers, l.State.Losses)
+}
 
 // contentDigest is listing.contentDigest for this node.
 func (r *replicator) contentDigest(id rotunda.RoomID, own []segmentInfo) string {

@@ -24,6 +24,7 @@ package store
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -52,6 +53,9 @@ var (
 	ErrFull        = errors.New("the storage limit for recordings is reached")
 	ErrUnavailable = errors.New("no holder of the recording is reachable")
 )
+
+// errLost may be temporary, because a disk can be mounted again or restored.
+var errLost = fmt.Errorf("no holder has any of the recording's audio: %w", ErrUnavailable)
 
 // Config configures a Store.
 type Config struct {
@@ -114,6 +118,8 @@ type Room struct {
 
 	Owner rotunda.UserID // the host whose share of the build queues the room uses
 
+	HadAudio bool // the recording was measured, and no withdrawal can have removed its audio since
+
 	Runs    []room.Run // the frames that the recording should have
 	Outages []room.Outage
 
@@ -142,6 +148,7 @@ type Store struct {
 	surveyor   *surveyor
 	comparer   *comparer
 	uploader   *uploader
+	auditor    *auditor
 	replicator *replicator
 	premixer   *premixer
 	builder    *builder
@@ -162,8 +169,9 @@ func New(config Config) (*Store, error) {
 	s.surveyor = &surveyor{cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, eraser: s.eraser}
 	s.comparer = &comparer{cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, eraser: s.eraser, surveyor: s.surveyor}
 	s.uploader = &uploader{cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, eraser: s.eraser, enforced: map[rotunda.RoomID]string{}}
+	s.auditor = &auditor{cfg: cfg, disk: d, catalog: s.catalog, surveyor: s.surveyor}
 	s.replicator = &replicator{
-		cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, surveyor: s.surveyor, comparer: s.comparer, uploader: s.uploader,
+		cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, surveyor: s.surveyor, comparer: s.comparer, uploader: s.uploader, auditor: s.auditor,
 		copying: make(chan rotunda.RoomID, 64), finished: make(chan rotunda.RoomID, 64),
 	}
 	s.attachments = &attachments{cfg: cfg, disk: d, catalog: s.catalog, surveyor: s.surveyor, eraser: s.eraser, uploader: s.uploader}
@@ -262,6 +270,13 @@ func (p *perRoom[T]) update(id rotunda.RoomID, f func(*T)) T {
 	f(&st)
 	p.rooms[id] = st
 	return st
+}
+
+// forget deletes a room's state.
+func (p *perRoom[T]) forget(id rotunda.RoomID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.rooms, id)
 }
 
 // all returns a copy of all states.

@@ -111,6 +111,8 @@ func (s *Store) Speakers(ctx context.Context, id rotunda.RoomID) (map[rotunda.SS
 		return speakers, nil
 	case v.incomplete():
 		return nil, ErrUnavailable
+	case room.HadAudio && !v.hasSpeech():
+		return nil, errLost
 	}
 	return nil, ErrNone
 }
