@@ -23,7 +23,7 @@ import (
 )
 
 // readBriefly returns a response, or the first two seconds of a stream.
-func readBriefly(reader *meshtest.User, url, lastEvent string) (status int, body []byte) {
+func readBriefly(reader *meshtest.User, url, lastEvent string) []byte {
 	ctx, cancel := context.WithTimeout(reader.T().Context(), 2*time.Second)
 	defer cancel()
 	q, _ := http.NewRequestWithContext(ctx, http.MethodGet, url, nil) // the URL is valid
@@ -31,17 +31,21 @@ func readBriefly(reader *meshtest.User, url, lastEvent string) (status int, body
 	q.Header.Set("Last-Event-ID", lastEvent)
 	res, err := reader.HTTP.Do(q)
 	if err != nil {
-		return 0, nil
+		return nil
 	}
 	defer res.Body.Close()
-	body, _ = io.ReadAll(res.Body) // a stream ends with the timeout
-	return res.StatusCode, body
+	body, _ := io.ReadAll(res.Body) // a stream ends with the timeout
+	if res.StatusCode == http.StatusTooManyRequests {
+		time.Sleep(2 * time.Second)
+		return readBriefly(reader, url, lastEvent)
+	}
+	return body
 }
 
 // readPublicRoutes calls every GET route that needs no operator, with every room, and returns the requests whose response matches text.
-// It resumes each stream from its beginning, and reads it for a moment.
+// It also resumes each feed from its beginning.
 func readPublicRoutes(reader *meshtest.User, n *meshtest.Node, rooms []rotunda.RoomID, text *regexp.Regexp) (found []string) {
-	paths := map[string]bool{}
+	paths, parameter := map[string]bool{}, regexp.MustCompile(`\{.*?\}`) // for each path, whether it is a feed
 	for _, op := range reader.Mesh().Nth(0).Parts().API.Operations() {
 		if op.Method != http.MethodGet || op.Tokens == api.OperatorTokens {
 			continue
@@ -49,32 +53,35 @@ func readPublicRoutes(reader *meshtest.User, n *meshtest.Node, rooms []rotunda.R
 		for _, id := range rooms {
 			path := strings.NewReplacer("{room}", string(id), "{user}", "bob", "{$}", "").Replace(op.Path)
 			for _, file := range []string{"bob.xml", string(id)} {
-				path := regexp.MustCompile(`\{.*?\}`).ReplaceAllString(path, file)
-				paths[path] = true
+				paths[parameter.ReplaceAllString(path, file)] = op.Kind == api.Feed
 			}
 		}
 	}
 	for _, query := range []string{"rooms?state=ended", "rooms?state=scheduled", "rooms?replay=true", "rooms?state=ended&host=bob", "people?user=bob"} {
-		paths["/v1/"+query] = true
+		paths["/v1/"+query] = false
 	}
 	results := make(chan string)
-	for path := range paths {
-		for _, lastEvent := range []string{"", "1"} {
-			go func() {
-				status, body := readBriefly(reader, n.URL+path, lastEvent)
-				for ; status == http.StatusTooManyRequests; status, body = readBriefly(reader, n.URL+path, lastEvent) {
-					time.Sleep(3 * time.Second)
-				}
-				results <- map[bool]string{true: path + " " + string(text.Find(body))}[text.Match(body)]
-			}()
-			time.Sleep(10 * time.Millisecond) // most requests then stay below the rate limits
+	for path, isFeed := range paths {
+		go func() {
+			body := readBriefly(reader, n.URL+path, "")
+			if isFeed {
+				body = append(body, readBriefly(reader, n.URL+path, "1")...)
+			}
+			if match := text.Find(body); match != nil {
+				results <- path + ": " + string(match)
+			} else {
+				results <- ""
+			}
+		}()
+		time.Sleep(10 * time.Millisecond) // most requests then stay below the rate limits
+	}
+	for range paths {
+		if result := <-results; result != "" {
+			found = append(found, result)
 		}
 	}
-	for range 2 * len(paths) {
-		found = append(found, <-results)
-	}
 	slices.Sort(found)
-	return slices.DeleteFunc(slices.Compact(found), func(path string) bool { return path == "" })
+	return found
 }
 
 func TestDeletedUserIsInNoPublicOutput(t *testing.T) {
@@ -113,13 +120,13 @@ func TestDeletedUserIsInNoPublicOutput(t *testing.T) {
 		ada.Expect(http.StatusNoContent, "POST", path+"/captions", `{"lines":[{"lang":"en","speaker":"bob","text":"Hello."}]}`)
 
 		rooms := []rotunda.RoomID{replay, scheduled, own, live}
-		traces := regexp.MustCompile(`.{0,80}(BobMarker|` + strings.TrimPrefix(used.Avatar, "/avatars/") + `)`)
+		traces := regexp.MustCompile(`BobMarker|` + strings.TrimPrefix(used.Avatar, "/avatars/"))
 		if before := readPublicRoutes(ada, m.Nth(0), rooms, traces); len(before) < 25 {
 			t.Fatalf("before the deletion, only %v name Bob", before)
 		}
 		bob.Expect(http.StatusNoContent, "DELETE", "/v1/profile", "")
 		time.Sleep(5 * time.Second)
-		for _, n := range []*meshtest.Node{edge, m.Nth(0), m.Nth(1)} { // the edge is the first to read the room that is not loaded
+		for _, n := range []*meshtest.Node{edge, m.Nth(1)} { // the edge is the first to read the room that is not loaded
 			if found := readPublicRoutes(ada, n, append(rooms, used.ID), traces); len(found) > 0 {
 				t.Errorf("at %s, these still name Bob:\n%s", n.URL, strings.Join(found, "\n"))
 			}

@@ -16,7 +16,10 @@ import (
 func init() { register(newUsers, newHosts) }
 
 func newUsers(t *cli.Terminal) *cobra.Command {
-	c := &cobra.Command{Use: "users", Short: "Find and delete users"}
+	c := &cobra.Command{Use: "users", Short: "Find and delete users", Long: `Find a user's ID by their name, and delete a user who has asked for it.
+
+  rotunda users find lovelace
+  rotunda users delete USER --yes`}
 	c.AddCommand(newUsersFind(t), newUsersDelete(t))
 	return c
 }
@@ -58,6 +61,10 @@ unpublishes their replays and cancels their scheduled rooms.`,
 func newHosts(t *cli.Terminal) *cobra.Command {
 	c := newHostsList(t)
 	c.Use, c.Short = "hosts", "List and revoke the colleagues who were invited to host rooms"
+	c.Long = `List the colleagues who were invited with "rotunda invite --host", and revoke all links of one.
+
+  rotunda hosts
+  rotunda hosts revoke "Ada Lovelace"`
 	c.AddCommand(newHostsList(t), newHostsRevoke(t))
 	return c
 }
