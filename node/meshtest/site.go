@@ -196,5 +196,7 @@ func (n *Node) BackUp() (backup.Summary, int) {
 
 // Operate returns the commands of an operator on this machine.
 func (s *Server) Operate() operate.Mesh {
-	return operate.Mesh{Admin: s.Node().Admin(), Progress: s.mesh.output}
+	client := s.Node().AdminTCP() // like the commands, it finds the local socket again after a restart
+	client.HTTP.Transport = admin.Transport{TCP: client.HTTP.Transport, Local: localSockets{s.Node().network()}}
+	return operate.Mesh{Admin: client, Progress: s.mesh.output}
 }
