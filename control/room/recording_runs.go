@@ -38,10 +38,6 @@ type Run struct {
 	Broken  bool        `json:"broken,omitempty"`  // the connection failed or was replaced, so the speaker may have continued
 }
 
-func (r Run) sameSession(other Run) bool {
-	return r.SSRC == other.SSRC && r.Epoch == other.Epoch && r.Node == other.Node
-}
-
 // ReportRun reports what a session has sent. It replaces the session's runs that have been pending since Position or earlier.
 type ReportRun struct {
 	User     rotunda.UserID
@@ -75,7 +71,7 @@ func (c ReportRun) decide(d *draft) error {
 }
 
 func (e Event) replaces(r Run) bool {
-	return e.Run != nil && r.sameSession(*e.Run) && r.Pending != 0 && r.Pending <= e.Position
+	return e.Run != nil && r.SSRC == e.Run.SSRC && r.Epoch == e.Run.Epoch && r.Node == e.Run.Node && r.Pending != 0 && r.Pending <= e.Position
 }
 
 // Records reports whether p's audio belongs in the recording now, even if that is suspended.

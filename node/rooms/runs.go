@@ -78,10 +78,10 @@ func (r *server) endRun(m *mic, closed bool) {
 	replaced := r.state.MicEpoch(m.user) != m.epoch
 	sending := m.lease != nil && silent < stallInPause // an audio socket or a pipe may send nothing in a pause
 	c.Run.Broken = (closed || replaced) && stalled || replaced && sending || r.state.DroppedMic(m.user, r.cfg.Node, m.epoch)
-	if stalled {
-		c.AddUnknown(silent)
+	if !stalled {
+		silent = 0
 	}
-	c.report.Run, c.report.Position = c.Finish(r.timeline.at(time.Now()), r.inFlight()), r.state.Seq
+	c.report.Run, c.report.Position = c.Finish(r.timeline.at(time.Now()), silent, r.inFlight()), r.state.Seq
 	r.reportRun(c.report)
 }
 

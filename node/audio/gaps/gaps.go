@@ -47,17 +47,15 @@ func (t *Tally) Add(f *rotunda.Frame) {
 	r.End, r.Until = f.Seq+1, f.Origin+frameMicros
 }
 
-// AddUnknown counts the frames that a failed uplink may have carried in the time after the last one.
-func (t *Tally) AddUnknown(d time.Duration) {
-	if r := &t.Run; r.End != 0 {
-		r.End, r.Until = r.End+rotunda.Seq(d/rotunda.FrameDuration), r.Until+d.Microseconds()
+// Finish returns the run, which ends now. It includes the frames that a failed uplink may have carried in the time unknown after the last one.
+// Only those that were spoken within inFlight frames before now may still be on their way.
+func (t *Tally) Finish(now time.Time, unknown time.Duration, inFlight rotunda.Seq) room.Run {
+	r := t.Run
+	if r.End != 0 {
+		r.End, r.Until = r.End+rotunda.Seq(unknown/rotunda.FrameDuration), r.Until+unknown.Microseconds()
 	}
-}
-
-// Finish returns the run, which ends now. Only frames that were spoken within inFlight frames before now may still be on their way.
-func (t *Tally) Finish(now time.Time, inFlight rotunda.Seq) room.Run {
-	t.Run.Late = inFlight - min(inFlight, rotunda.Seq(max(now.UnixMicro()-t.Run.Until, 0)/frameMicros))
-	return t.Run
+	r.Late = inFlight - min(inFlight, rotunda.Seq(max(now.UnixMicro()-r.Until, 0)/frameMicros))
+	return r
 }
 
 // A Span holds the frames with the numbers from First up to End, which were spoken between the times From and Until.

@@ -100,7 +100,7 @@ func TestOnlyRecentFramesMayBeInFlight(t *testing.T) {
 	for now, want := range map[rotunda.Seq]rotunda.Seq{90: 50, 101: 50, 121: 30, 300: 0} {
 		var tally Tally
 		tally.Add(frame(100))
-		if got := tally.Finish(time.UnixMicro(frame(now).Origin), 50).Late; got != want {
+		if got := tally.Finish(time.UnixMicro(frame(now).Origin), 0, 50).Late; got != want {
 			t.Errorf("at frame %d, %d frames may be in flight, want %d", now, got, want)
 		}
 	}

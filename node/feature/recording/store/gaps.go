@@ -8,6 +8,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/internal/instant"
 	"rotunda/node/audio/gaps"
 	"rotunda/node/feature/recording/segment"
 )
@@ -157,10 +158,7 @@ func (r Room) gaps(language string, stored map[voice]sessions, losses []loss) (m
 	}
 	slices.SortFunc(all, func(a, b Period) int { return cmp.Compare(a.From, b.From) })
 	for _, p := range all {
-		g := Gap{time.UnixMicro(max(p.From, r.TrimStart.UnixMicro())).UTC(), time.UnixMicro(p.Until).UTC()}
-		if !r.TrimEnd.IsZero() && g.Until.After(r.TrimEnd) {
-			g.Until = r.TrimEnd
-		}
+		g := Gap{time.UnixMicro(max(p.From, r.TrimStart.UnixMicro())).UTC(), instant.Sooner(time.UnixMicro(p.Until).UTC(), r.TrimEnd)}
 		switch last := len(merged) - 1; {
 		case !g.From.Before(g.Until) || r.Cuts.Cover(g.From, g.Until):
 		case last < 0 || g.From.After(merged[last].Until):
