@@ -76,7 +76,8 @@ type State struct {
 
 	// Speech has each speaker's peak level for each Step, in -dBov. 127 means that they are not in the mix.
 	Speech map[rotunda.SSRC][]int `json:"speech,omitempty"`
-	// Missing is how many milliseconds of the segment are filler, because the writer did not receive the program. Pauses in speech do not count.
+	// Missing is how many milliseconds of the segment are filler, because the writer did not receive the program.
+	// Pauses, and gaps of up to 60 ms, do not count.
 	Missing int `json:"missing,omitempty"`
 	// Withdrawn lists the speakers who were removed after earlier segments. Clients mute them in their buffers.
 	Withdrawn []rotunda.SSRC `json:"withdrawn,omitempty"`

@@ -14,7 +14,7 @@ import (
 
 // Overflow decides when a room's new listeners use the CDN from the start.
 type Overflow interface {
-	// Crowded reports whether the mesh has no places beyond those that the room's earlier listeners need.
+	// Crowded reports whether the mesh has no places beyond those that the room's earlier listeners need, and the CDN works.
 	Crowded(id rotunda.RoomID) bool
 }
 

@@ -146,7 +146,7 @@ func (sv *service) report(ctx context.Context, in *reportCall) (*api.BodyOf[hlsR
 
 // Crowded implements webserver.Overflow.
 func (sv *service) Crowded(id rotunda.RoomID) bool {
-	return sv.currentPlaces().free <= sv.host.Rooms.Presence(id).HLS
+	return sv.currentPlaces().free <= sv.host.Rooms.Presence(id).HLS && !sv.cdnFails()
 }
 
 // overflows reports whether pages have a reason to be at the CDN.

@@ -277,7 +277,13 @@ func (sv *service) monitorCDN(ctx context.Context) error {
 	transport := network.Transport(sv.host.Env.Network)
 	defer transport.CloseIdleConnections()
 	client := &http.Client{Transport: transport, Timeout: monitorEvery / 2}
-	for monitored := ""; wait.Tick(ctx, monitorEvery); {
+	period := func() time.Duration {
+		if sv.cdnFails() {
+			return monitorEvery / 6 // the node serves new players itself meanwhile
+		}
+		return monitorEvery
+	}
+	for monitored := ""; wait.Tick(ctx, period()); {
 		if cdn := sv.config.Load().HTTP.CDNURL; cdn != monitored {
 			sv.host.Dependencies.Forget(dependency.CDN, monitored)
 			monitored = cdn
@@ -289,4 +295,9 @@ func (sv *service) monitorCDN(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// cdnFails reports whether the last check of the CDN has failed.
+func (sv *service) cdnFails() bool {
+	return sv.host.Dependencies.Status(dependency.CDN, sv.config.Load().HTTP.CDNURL).Failing()
 }

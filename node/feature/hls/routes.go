@@ -18,7 +18,6 @@ import (
 	"rotunda/control/api/ranking"
 	"rotunda/control/live"
 	"rotunda/control/room"
-	"rotunda/internal/dependency"
 	"rotunda/internal/hlswire"
 	"rotunda/node/audio/mp4"
 	"rotunda/node/feature/hls/stream"
@@ -74,7 +73,7 @@ func (sv *service) variants(ctx context.Context, in *api.RoomCall) (api.Stream, 
 	}
 	cfg := sv.config.Load()
 	cdn := cfg.HTTP.CDNURL
-	if sv.host.Dependencies.Status(dependency.CDN, cdn).Failing() && sv.players.Load() < int64(cfg.Limits.Players) {
+	if sv.cdnFails() && sv.players.Load() < int64(cfg.Limits.Players) {
 		cdn = ""
 	}
 	return func(w http.ResponseWriter, _ *http.Request) error {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/client/hlscrowd"
 	"rotunda/internal/hlswire"
 	"rotunda/internal/network"
@@ -223,6 +224,51 @@ func TestHLSBeginsWithSpeech(t *testing.T) {
 			t.Errorf("the player has %v of speech", h.length-h.leading)
 		}
 	})
+}
+
+// The first playlist has audio from before the request, but none of a removed speaker or of a locked room.
+func TestHLSBeginsWithoutWithheldAudio(t *testing.T) {
+	t.Parallel()
+	for _, how := range []string{"lock", "earlier removal", "later removal", "nothing"} {
+		meshtest.Scenario(t, how, func(t *testing.T) {
+			m := meshtest.Start(t, "us-east")
+			n := m.Nth(0)
+			ada, bob := n.Guest("ada"), n.Guest("bob")
+			id := ada.CreateRoom()
+			bob.JoinStage(id, ada)
+			n.Guest("listener").ReceiveHere(string(id), 1)
+			expect := func(when, method, path, body string) {
+				if strings.Contains(how, when) {
+					ada.Expect(http.StatusOK, method, api.RoomPath(id, path), body)
+				}
+			}
+			time.Sleep(time.Second)
+			expect("lock", http.MethodPut, "/lock", "")
+			bob.Speak(id, 440)
+			time.Sleep(5 * time.Second)
+			ada.Expect(http.StatusOK, http.MethodPut, api.RoomPath(id, "/participants/"+bob.ID()+"/role"), `{"role":"listener"}`)
+			time.Sleep(time.Second)
+			expect("lock", http.MethodDelete, "/lock", "")
+			expect("earlier", http.MethodDelete, "/participants/"+bob.ID(), "{}")
+			time.Sleep(3 * time.Second)
+			last := newest(t, n, id).Number
+			expect("later", http.MethodDelete, "/participants/"+bob.ID(), "{}")
+			var h heard
+			for number := last - 5; number <= last; number++ {
+				status, body := object(n, id, fmt.Sprint(number, ".mp4"))
+				if status == http.StatusFound {
+					status, body = object(n, id, strings.TrimPrefix(body, hlswire.Path(id, "")))
+				}
+				if status != http.StatusOK {
+					t.Fatalf("segment %d has the status %d", number, status)
+				}
+				h.add(t, []byte(body))
+			}
+			if speech := h.length - h.leading - h.silence; how == "nothing" && speech < 4*time.Second || how != "nothing" && speech > 0 {
+				t.Errorf("the first segments have %v of speech", speech)
+			}
+		})
+	}
 }
 
 // A cache combines the redirects of two origins, each of which reaches only its own writer.

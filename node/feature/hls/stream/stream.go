@@ -29,6 +29,8 @@ const (
 	silentLevel  = 127
 	// speechLevel is the level, in -dBov, above which a program does not stop unless packets are lost.
 	speechLevel = 50
+	// concealedMax is the longest gap in speech that a decoder conceals well.
+	concealedMax = 3 * rotunda.FrameDuration
 	// arrivalTime is how long a program takes to arrive after a node has subscribed.
 	arrivalTime = 300 * time.Millisecond
 )
@@ -38,7 +40,8 @@ type frame struct {
 	mp4.Sample
 	level   uint8
 	sources rotunda.Sources
-	missing bool // it replaces a packet that did not arrive
+	filler  bool // it is not from the program
+	missing bool // it is filler in an outage, not in a pause
 	early   bool // it precedes the first packet
 }
 
@@ -56,7 +59,7 @@ type Cutter struct {
 
 	replays bool          // the earlier packets are being written
 	started bool          // the program has arrived
-	lost    bool          // the newest packet was speech, so filler after it is a loss
+	speech  bool          // the newest packet was speech
 	quiet   time.Duration // the filler since the newest packet
 }
 
@@ -67,11 +70,11 @@ func NewCutter(now time.Time, age time.Duration, since time.Time, earlier []egre
 	from := position - min(now.Sub(since), max(age, 0))
 	number := min(int64((position-playout.Lag)/hlswire.Length)-1, int64(from/hlswire.Length))
 	c := &Cutter{number: number, begins: now.Add(time.Duration(number)*hlswire.Length - position), start: number * segmentTicks}
-	c.Begins, c.lost = int64((from+arrivalTime)/hlswire.Length), true
+	c.Begins = int64((from + arrivalTime) / hlswire.Length)
 	c.timeline = playout.New(c.begins, c.write)
 	if since.Before(now) {
 		c.timeline.Fill(since)
-		c.replays, c.lost, c.started = true, false, true
+		c.replays, c.started, c.quiet = true, true, 0
 		slices.SortStableFunc(earlier, func(a, b egress.Kept) int { return int(int32(a.Timestamp - b.Timestamp)) })
 		for _, k := range earlier {
 			c.timeline.Replay(k)
@@ -90,12 +93,17 @@ func (c *Cutter) write(payload []byte, ticks int, from *egress.Packet) {
 	switch {
 	case from != nil:
 		f.level, f.sources = from.Level, from.Sources
-		c.started, c.quiet, c.lost = true, 0, !c.replays && from.Level < speechLevel && !packet.IsDTX(payload)
+		c.started, c.quiet, c.speech = true, 0, !c.replays && from.Level < speechLevel && !packet.IsDTX(payload)
 	case !c.replays: // a rewind buffer has no packets of silence
 		c.quiet += rotunda.DurationOf(int64(ticks))
-		f.missing, f.early = c.lost || c.quiet > egress.QuietMax, !c.started
+		f.filler, f.early = true, !c.started
 	}
 	c.frames, c.ticks = append(c.frames, f), c.ticks+int64(ticks)
+	if f.early || c.quiet > egress.QuietMax || c.speech && c.quiet > concealedMax {
+		for i := len(c.frames) - 1; i >= 0 && c.frames[i].filler && !c.frames[i].missing; i-- {
+			c.frames[i].missing = true
+		}
+	}
 }
 
 // Due returns when the next segment is complete.
