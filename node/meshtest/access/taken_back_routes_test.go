@@ -265,11 +265,16 @@ func published(take func(c *trial)) func(*trial) {
 	}
 }
 
+func takenDown(c *trial) {
+	c.takenBy(c.operator, `{"reason":"Spam"}`)
+	c.deletesFiles = true
+}
+
 var replayTakeBacks = []takeBack{
 	{"PATCH ~/recording", "access", published(func(c *trial) { c.takenBy(c.host, `{"access":"private"}`) })},
 	{"DELETE ~/recording.opus", "recording", published(func(c *trial) { c.takenBy(c.host, ""); c.deletesFiles = true })},
-	{"POST /v1/operator/rooms/{room}/takedown", "replay", published(func(c *trial) { c.takenBy(c.operator, `{"reason":"Spam"}`) })},
-	{adminPort + "POST /v1/moderation/rooms/{room}/takedown", "replay", published(func(c *trial) { c.takenBy(c.nobody, `{"reason":"Spam"}`) })},
+	{"POST /v1/operator/rooms/{room}/takedown", "replay", published(takenDown)},
+	{adminPort + "POST /v1/moderation/rooms/{room}/takedown", "replay", published(takenDown)},
 	{"PATCH ~/recording", "cut", func(c *trial) {
 		from, until := time.Now().Add(-time.Hour).Format(time.RFC3339), time.Now().Add(time.Hour).Format(time.RFC3339)
 		c.publish(func(string) { c.takenBy(c.host, fmt.Sprintf(`{"addCuts":[{"from":%q,"until":%q}]}`, from, until)) })
