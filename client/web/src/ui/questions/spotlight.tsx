@@ -58,7 +58,8 @@ function CurrentPoll({ session, poll }: { session: Session; poll: Poll }): JSX.E
   useEffect(() => setOwn(null), [session.me]);
   // The user may have voted before a reload. A host also follows the results that are hidden from others.
   useEffect(() => {
-    if (poll.votes > 0 && session.me !== undefined) questions.poll(poll.id).then(keep, () => undefined); // a second vote is harmless
+    const voted = poll.votes > 0 || session.participation.has(`/polls/${poll.id}/vote`); // a CDN's count is a few seconds old
+    if (voted && session.me !== undefined) questions.poll(poll.id).then(keep, () => undefined); // a second vote is harmless
   }, [hosts && !poll.counts && poll.votes, session.me]);
   const vote = async (option: number) => {
     const send = async () => {
