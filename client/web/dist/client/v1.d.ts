@@ -272,6 +272,10 @@ export declare class Problem extends Error {
  */
 export declare class RoomApi {
     #private;
+    /** send calls one of the room's routes and returns the response body. */
+    send: <T>(...call: RoomCall) => Promise<T>;
+    /** read gets one of the room's resources. The status is 304 if etag is still its tag. */
+    read: (path: RoomPath, etag?: string) => Promise<Response>;
     end: () => Promise<void>;
     /** erase deletes what is known of a room that is over, for good. */
     erase: () => Promise<void>;
@@ -714,9 +718,9 @@ export interface Questions {
 export interface Diagnosis {
     /**
      * muted means that nobody on stage is unmuted, quiet that nobody is speaking, and good that the audio arrives and plays. unreachable means
-     * that no node answers, and unknown that the audio was interrupted without evidence of a cause.
+     * that no node answers, full that the user waits for a place, and unknown that the audio was interrupted without evidence of a cause.
      */
-    verdict: "good" | "muted" | "quiet" | "unreachable" | "unknown" | HearingProblem;
+    verdict: "good" | "muted" | "quiet" | "full" | "unreachable" | "unknown" | HearingProblem;
     /** The code by which an operator finds the session, or "" if reports are off, a speaker has sent none, or an anonymous listener has no WHEP session. */
     code: string;
     /** A few lines in English for a support request. */
@@ -744,6 +748,8 @@ export interface Ban {
     reason: string;
     contact: string;
 }
+export type RoomCall = [method: string, path: string, body?: unknown];
+export type RoomPath = string;
 /** The scheduled or live occurrence that follows an ended room. pending is true while it is being created. */
 export interface NextOccurrence {
     next?: {

@@ -1,0 +1,1 @@
+import"./chunk-RBW4NOWH.js";

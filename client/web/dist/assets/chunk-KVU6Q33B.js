@@ -1,1 +1,0 @@
-import{b as n}from"./chunk-HRFHIPGH.js";var t=new Map;function u(e,a){let[i]=n(a),[,r]=n({}),s=()=>t.get(e)??i,c=o=>{t.set(e,{...s(),...o}),r({})},d=()=>{t.delete(e),r({})};return[s(),c,d]}function l(){t.clear()}export{u as a,l as b};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-FQPAZJKV.js";import"./chunk-TTD7EYUD.js";import"./chunk-UTBQ3OEB.js";import"./chunk-QSTOJFVG.js";import"./chunk-L2NVY3PY.js";import"./chunk-HRFHIPGH.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};

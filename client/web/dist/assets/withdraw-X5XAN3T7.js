@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-UGMMRDM3.js";import"./chunk-Y5PETYSL.js";import"./chunk-L2NVY3PY.js";import"./chunk-HRFHIPGH.js";export{b as Withdraw,c as WithdrawAfter,d as WithdrawalPage,a as useCopyWithdrawal};
