@@ -62,6 +62,7 @@ func (t *Tally) Finish(now time.Time, unknown time.Duration, inFlight rotunda.Se
 type Span struct {
 	First, End  rotunda.Seq
 	From, Until int64
+	Speech      bool // the last one is loud, so the sender does not pause after it
 }
 
 // holesIn returns the parts of whole that are in none of the stored spans, in order. These may overlap and be in any order.
@@ -71,7 +72,7 @@ func holesIn(whole Span, stored []Span) (holes []Span) {
 			break
 		}
 		if s.First > whole.First {
-			holes = append(holes, Span{whole.First, s.First, whole.From, s.From})
+			holes = append(holes, Span{First: whole.First, End: s.First, From: whole.From, Until: s.From})
 		}
 		if s.End > whole.First {
 			whole.First, whole.From = s.End, s.Until
@@ -86,7 +87,7 @@ func holesIn(whole Span, stored []Span) (holes []Span) {
 // Missing returns the frames of a reported run that should be stored and are not, in order. If it cannot tell them from those that the
 // uplink has lost, it returns both.
 func Missing(r room.Run, stored []Span) []Span {
-	holes := slices.DeleteFunc(holesIn(Span{r.First, r.End, r.From, r.Until}, stored), func(h Span) bool {
+	holes := slices.DeleteFunc(holesIn(Span{First: r.First, End: r.End, From: r.From, Until: r.Until}, stored), func(h Span) bool {
 		return h.End <= r.First+r.Early || h.First+r.Late >= r.End
 	})
 	short, absent := func(h Span) bool { return h.End-h.First <= r.Longest }, rotunda.Seq(0)

@@ -16,7 +16,7 @@ func frame(n rotunda.Seq) *rotunda.Frame {
 }
 
 func span(first, end rotunda.Seq) Span {
-	return Span{first, end, frame(first).Origin, frame(end).Origin}
+	return Span{First: first, End: end, From: frame(first).Origin, Until: frame(end).Origin}
 }
 
 // drawUplink returns the numbers that a speaker's node sends, in order. Its uplink loses some frames, and repairs some of those late.

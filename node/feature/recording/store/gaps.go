@@ -18,6 +18,7 @@ const (
 	labelError   = int64(time.Second / time.Microsecond)     // how far a run's times may be from those of its frames
 	reconnectMax = int64(time.Minute / time.Microsecond)     // how soon a speaker must return for the time in between to be a gap
 	handoverMax  = int64(5 * time.Second / time.Microsecond) // how long a client sends the same audio to two sessions
+	delaySpread  = 10 * frameMicros                          // how much the delays of a speaker's uplinks may differ
 )
 
 // Gap is a period in which a speaker was live, but the recording lacks their audio.
@@ -55,7 +56,8 @@ func countFrames(sources []segment.Source, language string) func() map[voice]ses
 				if j == 0 || p.Seq != packets[j-1].Seq+1 {
 					spans = append(spans, gaps.Span{First: p.Seq, From: p.Origin})
 				}
-				spans[len(spans)-1].End, spans[len(spans)-1].Until = p.Seq+1, p.Origin+frameMicros
+				x := &spans[len(spans)-1]
+				x.End, x.Until, x.Speech = p.Seq+1, p.Origin+frameMicros, p.Level < speechLevel
 			}
 			stored[v][s.Epoch] = spans
 			return packets, err
@@ -104,21 +106,16 @@ func (s sessions) split(epoch rotunda.Epoch, id rotunda.Session) (own []gaps.Spa
 	return own, others
 }
 
-// untilReturn returns the period from the last frame of a broken run to the speaker's next one, unless that is a pause or they do not return.
+// untilReturn returns the period from the last frame of a broken run to the speaker's next one. It is empty if they do not return, or if a
+// pause or the difference between two uplinks' delays explains it.
 func untilReturn(r room.Run, own []gaps.Span, others []Period) Period {
-	last, next := r.From, int64(math.MaxInt64)
-	for _, x := range own {
-		last = max(last, x.Until)
-	}
-	for _, p := range others {
-		if p.Until > last {
-			next = min(next, p.From)
-		}
-	}
-	if next < last+holeMin.Microseconds() || next > max(last, r.Until)+reconnectMax {
+	last := slices.MaxFunc(append(own, gaps.Span{Until: r.From}), func(a, b gaps.Span) int { return cmp.Compare(a.Until, b.Until) })
+	others = slices.DeleteFunc(slices.Clone(others), func(p Period) bool { return p.Until <= last.Until })
+	next := slices.MinFunc(append(others, Period{From: stillOpen}), func(a, b Period) int { return cmp.Compare(a.From, b.From) }).From
+	if hole := next - last.Until; hole < delaySpread || hole < holeMin.Microseconds() && !last.Speech || next > max(last.Until, r.Until)+reconnectMax {
 		return Period{}
 	}
-	return Period{last, next}
+	return Period{last.Until, next}
 }
 
 // overwritten returns the periods that two sessions occupy, because a node has started with a clock that was set back. A replay plays only one of them.

@@ -36,6 +36,12 @@ func storedAs(epoch rotunda.Epoch, seq, first, end int) segment.Source {
 // stored is like storedAs for the speaker's first session, which began with the room.
 func stored(first, end int) segment.Source { return storedAs(1, first+1, first, end) }
 
+func endingInSilence(s segment.Source) segment.Source {
+	packets, _ := s.Read() // it cannot fail
+	packets[len(packets)-1].Level = 127
+	return s
+}
+
 // sent returns the reported run of those frames.
 func sent(first, end int) room.Run {
 	p := frames(first, end)
@@ -79,7 +85,9 @@ func TestGapsOfARun(t *testing.T) {
 		},
 		"a thawed node forwards what the next session has": {broken, sources{stored(0, 400), storedAs(2, 1, 210, 700)}, nil},
 		"it forwards only the start of the outage":         {broken, sources{stored(0, 250), storedAs(2, 1, 300, 700)}, []Period{frames(250, 300)}},
-		"the speaker moves in a pause":                     {broken, sources{stored(0, 200), storedAs(2, 1, 220, 700)}, nil},
+		"the speaker moves in a pause":                     {broken, sources{endingInSilence(stored(0, 200)), storedAs(2, 1, 220, 700)}, nil},
+		"they reconnect quickly within speech":             {broken, sources{stored(0, 200), storedAs(2, 1, 220, 700)}, []Period{frames(200, 220)}},
+		"the new uplink is longer":                         {broken, sources{stored(0, 200), storedAs(2, 1, 205, 700)}, nil},
 		"a restart with an earlier time":                   {sent(0, 1000), sources{stored(0, 1000), storedAs(2, 1, 400, 1200)}, []Period{frames(300, 1000)}},
 		"the speaker reconnects":                           {broken, sources{stored(0, 200), storedAs(2, 1, 600, 700)}, []Period{frames(200, 600)}},
 		"the speaker returns much later":                   {broken, sources{stored(0, 200), storedAs(2, 1, 6000, 7000)}, nil},
