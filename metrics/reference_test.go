@@ -118,7 +118,7 @@ func TestReference(t *testing.T) {
 
 // useSparseFamilies creates the series that appear at first use, so that the reference lists their label values.
 func useSparseFamilies(s *Set) {
-	useAll(s.WebhookTries, s.Push.Tries, s.SocketsClosed, s.CaptionLines, s.Recognizer.Lines)
+	useAll(s.WebhookTries, s.Push.Tries, s.SocketsClosed, s.SocketFrames, s.CaptionLines, s.Recognizer.Lines)
 	useAll(s.members.with("eu-west"))
 	useAll(s.Turns)
 	useAll(slices.Collect(maps.Values(s.commandTime))...)

@@ -11,5 +11,5 @@ func (s *Set) ofSockets(f factory) {
 	s.TranscodedLimit = f.gauge("rotunda_audio_sockets_transcoded_limit", "The value of limits.transcoded_sockets.", nil)
 	s.SocketsClosed = f.sparseCounters("rotunda_audio_sockets_closed_total",
 		"Audio sockets that have ended, by reason.", "reason", socketReasons)
-	s.SocketFrames = f.counters("rotunda_audio_socket_frames_total", "Frames that were decoded for audio sockets, converted to a PCM format, or dropped because decoding fell behind. Sockets share this work.", "action", []string{"decoded", "converted", "dropped"})
+	s.SocketFrames = f.sparseCounters("rotunda_audio_socket_frames_total", "Frames that were decoded for audio sockets, converted to a PCM format, or dropped because decoding fell behind. Sockets share this work.", "action", []string{"decoded", "converted", "dropped"})
 }
