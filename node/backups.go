@@ -33,12 +33,12 @@ func (n *Node) writeData(ctx context.Context, w *backup.Writer) error {
 		w.Note("This node's kind of control log cannot be backed up.")
 		return s.features.BackUp(ctx, w)
 	}
-	log, write := w.Stream(backup.LogEntry), s.logAdmin.WriteBackup
+	log, write := w.Stream(backup.LogEntry), s.logAdmin.SpoolBackup
 	if free, total := n.env.Disks.Space(n.cfg.Data); disk.NearlyFull(free-s.log.Space().Used, total) {
 		write = s.logAdmin.StreamBackup
 	}
-	avatars, err := write(ctx, log)
-	if err = cmp.Or(err, log.Flush()); err != nil {
+	var avatars string
+	if err := cmp.Or(write(ctx, log, func(count string) { avatars = count }), log.Flush()); err != nil {
 		return err
 	}
 	if avatars != "" {

@@ -24,8 +24,7 @@ func (c Clock) Covers(other Clock) bool {
 
 // Join returns the later revision of each log.
 func (c Clock) Join(other Clock) Clock {
-	all := Clock{}
-	maps.Copy(all, c)
+	all := union(c, nil)
 	for log, revision := range other {
 		all[log] = max(all[log], revision)
 	}

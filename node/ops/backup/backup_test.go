@@ -33,7 +33,7 @@ func must[T any](v T, err error) T {
 
 func write(t *testing.T, path, text string) {
 	t.Helper()
-	must(0, writeFile(path, strings.NewReader(text)))
+	must(0, files.Replace(path, []byte(text)))
 }
 
 // sample returns the encrypted backup of a node with one file in its data directory and one outside, and its key.

@@ -3,9 +3,7 @@ package backup
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -13,7 +11,6 @@ import (
 	"time"
 
 	"rotunda/control/eventlog"
-	"rotunda/control/eventlog/etcd"
 	"rotunda/internal/english"
 )
 
@@ -56,19 +53,6 @@ func (c *Copies) addStored(ctx context.Context, place store, after time.Time, ac
 // AddLocal merges the local backups in a data directory, except those that a log with the clock has already includes.
 func (c *Copies) AddLocal(ctx context.Context, data string, has eventlog.Clock) {
 	c.addStored(ctx, localOf(data), time.Time{}, func(found contents) bool { return !has.Covers(found.log.Seen) })
-}
-
-// addDisk merges the log of a stopped node if accept agrees.
-func (c *Copies) addDisk(ctx context.Context, data string, accept func(*eventlog.Image) bool) {
-	const name = "the log on this disk"
-	if slices.Contains(c.names, name) {
-		return
-	}
-	if im, err := etcd.DirImage(logDir(data)); err == nil && accept(im) {
-		c.add(ctx, name, im)
-	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		c.Unread = append(c.Unread, err.Error())
-	}
 }
 
 func logDir(data string) string { return filepath.Join(data, "log") }

@@ -36,16 +36,6 @@ type status struct {
 	Failed  bool      `json:"failed,omitempty"` // the last attempt failed, so another node may take over
 }
 
-func (s status) problems(now time.Time, every time.Duration) (all []string) {
-	if s.Problem != "" {
-		all = append(all, s.Problem)
-	}
-	if since := cmp.Or(s.Last, s.Since); now.Sub(since) > 2*every {
-		all = append(all, "the backup is overdue: there has been no complete one since "+since.UTC().Format(time.RFC3339))
-	}
-	return all
-}
-
 // lease is the value of a row of Stream.
 type lease struct {
 	Holder rotunda.NodeID   `json:"holder"`
@@ -76,11 +66,6 @@ func Holders(ctx context.Context, table eventlog.Table, cfg config.Config) ([]ro
 		return []rotunda.NodeID{l.Holder}, err
 	}
 	return l.Nodes, nil
-}
-
-// free reports whether a node may take the lease, given how long it has seen it unchanged and the time since its own last failure.
-func (l lease) free(unchanged, sinceFailure time.Duration) bool {
-	return l.Holder == "" || unchanged >= leaseTime || l.Failed && sinceFailure >= retryAfter
 }
 
 // duty runs the schedule with one version of the settings.
@@ -140,7 +125,14 @@ func (d *duty) publish() {
 	}
 	d.Metrics.BackupSucceeded.Set(last)
 	d.Metrics.BackupInterval.Set(d.cfg.Backup.Interval().Seconds())
-	d.report(d.status.problems(time.Now(), d.cfg.Backup.Interval()))
+	var problems []string
+	if d.status.Problem != "" {
+		problems = append(problems, d.status.Problem)
+	}
+	if since := cmp.Or(d.status.Last, d.status.Since); time.Since(since) > 2*d.cfg.Backup.Interval() {
+		problems = append(problems, "the backup is overdue: there has been no complete one since "+since.UTC().Format(time.RFC3339))
+	}
+	d.report(problems)
 }
 
 // renew reads the lease, renews or takes it if it may, and reports whether this node holds it. The holder continues while the log is
@@ -164,7 +156,7 @@ func (d *duty) renew(ctx context.Context, held bool) bool {
 	switch held = held && l.Holder == self; {
 	case held:
 		l.status = d.status
-	case l.free(time.Since(d.changed), time.Since(d.failed)) || d.Removed != nil && d.Removed(l.Holder):
+	case l.Holder == "", time.Since(d.changed) >= leaseTime, l.Failed && time.Since(d.failed) >= retryAfter, d.Removed != nil && d.Removed(l.Holder):
 		l.Holder, l.Failed = self, false
 	}
 	listed := slices.Contains(l.Nodes, self)

@@ -33,22 +33,9 @@ func readFile(path string) (file, error) {
 	return file{data, info.ModTime()}, err
 }
 
-// write writes a private file with f's modification time.
+// write writes a private file with f's modification time, and creates its directories.
 func (f file) write(path string) error {
-	return cmp.Or(writeFile(path, bytes.NewReader(f.data)), os.Chtimes(path, f.modified, f.modified))
-}
-
-// writeFile writes and syncs a private file, and creates its directories.
-func writeFile(path string, content io.Reader) error {
-	if err := files.MakeDir(filepath.Dir(path)); err != nil {
-		return err
-	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(f, content)
-	return errors.Join(err, files.Sync(f), f.Close(), files.SyncDir(filepath.Dir(path)))
+	return cmp.Or(files.Replace(path, f.data), os.Chtimes(path, f.modified, f.modified))
 }
 
 // move moves a file or a directory, and merges a directory into one that exists. A mount point or a symbolic link to a directory stays in
@@ -73,7 +60,7 @@ func move(from, to string) error {
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(writeFile(to, f), f.Close()); err != nil {
+		if err := errors.Join(WriteFile(to, func(w io.Writer) error { _, err := f.WriteTo(w); return err }), f.Close()); err != nil {
 			return err
 		}
 		return os.Remove(from)

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
 )
 
@@ -46,11 +45,18 @@ func (s *Staged) gather(ctx context.Context) {
 	}
 }
 
+// gatherDisk merges the log of the stopped node, if that belongs to the backup's mesh.
 func (s *Staged) gatherDisk(ctx context.Context) {
-	s.copies.addDisk(ctx, s.About.Data, func(im *eventlog.Image) bool {
-		s.sameMesh = s.sameMesh || s.copies.Log.Seen.Related(im.Seen)
-		return s.sameMesh
-	})
+	const name = "the log on this disk"
+	if slices.Contains(s.copies.names, name) {
+		return
+	}
+	if im, err := etcd.DirImage(logDir(s.About.Data)); err == nil && (s.sameMesh || s.copies.Log.Seen.Related(im.Seen)) {
+		s.sameMesh = true
+		s.copies.add(ctx, name, im)
+	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.copies.Unread = append(s.copies.Unread, err.Error())
+	}
 }
 
 // takeNewer replaces a file of the backup by another version, unless that is older or damaged. A rollback only notes it.

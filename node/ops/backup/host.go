@@ -19,10 +19,8 @@ import (
 	"rotunda/node/ops/pki"
 )
 
-// Generated files that repeat a node's host.
-const (
-	inviterFile = "inviter.json" // the names with which it joined
-)
+// inviterFile, among the generated files, has the names with which the node joined.
+const inviterFile = "inviter.json"
 
 // placeNode applies Restore.Host to the staged files. Without it, it checks that the node's address leads to this machine.
 func (s *Staged) placeNode(ctx context.Context) error {
@@ -97,8 +95,5 @@ func certify(dir, old, host string) ([]byte, error) {
 	leaf := node.Certificate.Leaf
 	names := slices.DeleteFunc(slices.Clone(leaf.DNSNames), func(name string) bool { return name == old || name == host })
 	request := pki.NodeRequest{ID: node.ID, Region: node.Region, Hosts: append([]string{host}, names...), Life: node.Lifetime()}
-	if err := request.Valid(); err != nil {
-		return nil, err
-	}
 	return ca.Certify(request, leaf.PublicKey, time.Now())
 }

@@ -102,7 +102,7 @@ func (s *Service) visit(ctx context.Context, d *destination) (r round) {
 	if err != nil {
 		return round{err: err}
 	}
-	defer to.close()
+	defer to.Close()
 	all, err := to.list(ctx)
 	if err != nil {
 		return round{err: err}

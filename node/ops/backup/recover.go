@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
 )
 
@@ -34,7 +33,7 @@ func OpenLog(ctx context.Context, a About, logger *slog.Logger, open func() (*et
 	}
 	s := &Staged{contents: contents{About: a}, dir: filepath.Join(a.Data, stagingDir), sameMesh: true, sameNode: true}
 	s.copies.AddLocal(ctx, a.Data, nil)
-	s.copies.addDisk(ctx, a.Data, func(*eventlog.Image) bool { return true })
+	s.gatherDisk(ctx)
 	if s.copies.Log == nil || !s.copies.Log.Seen.Covers(want) {
 		return nil, fmt.Errorf("%w; the node cannot recover by itself, so run `rotunda restore`: %s", cause, strings.Join(s.copies.Notes(), " "))
 	}

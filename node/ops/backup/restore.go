@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -269,10 +268,7 @@ func (s *Staged) restoreFile(name, aside string) {
 // ImportAvatars passes each avatar that a restore has left in a data directory to keep, and then removes them.
 func ImportAvatars(data string, keep func(picture []byte) error) error {
 	dir := filepath.Join(data, avatarsDir)
-	entries, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+	entries, err := readDir(dir)
 	for _, e := range entries {
 		picture, err := os.ReadFile(filepath.Join(dir, e.Name()))
 		if err == nil {

@@ -27,7 +27,7 @@ type store interface {
 	open(ctx context.Context, b stored) (io.ReadCloser, error)
 	// prune deletes the backups, finished or not, for which doomed returns true.
 	prune(ctx context.Context, doomed func(stored) bool) error
-	close()
+	Close()
 }
 
 // directory stores each backup as a file.
@@ -72,8 +72,9 @@ func writeAndRename(temporary string, write func(io.Writer) (path string, err er
 	})
 }
 
-func (d directory) entries() ([]fs.DirEntry, error) {
-	entries, err := os.ReadDir(d.path)
+// readDir treats a missing directory as empty.
+func readDir(path string) ([]fs.DirEntry, error) {
+	entries, err := os.ReadDir(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -81,7 +82,7 @@ func (d directory) entries() ([]fs.DirEntry, error) {
 }
 
 func (d directory) list(context.Context) (all []stored, err error) {
-	entries, err := d.entries()
+	entries, err := readDir(d.path)
 	for _, e := range entries {
 		if b, ok := parseName(e.Name()); ok {
 			all = append(all, b)
@@ -112,15 +113,14 @@ func (d directory) rename(b stored, to kind) (stored, error) {
 	return b, cmp.Or(os.Chtimes(from, time.Now(), time.Now()), files.Move(from, d.pathOf(b)))
 }
 
-func (directory) close()  {}
-func (b inBucket) close() { b.Close() }
+func (directory) Close() {}
 
 func (d directory) open(_ context.Context, b stored) (io.ReadCloser, error) {
 	return os.Open(d.pathOf(b))
 }
 
 func (d directory) prune(_ context.Context, doomed func(stored) bool) error {
-	entries, err := d.entries()
+	entries, err := readDir(d.path)
 	for _, e := range entries {
 		if b, ok := parseName(strings.TrimSuffix(e.Name(), partialSuffix)); ok && doomed(b) {
 			err = errors.Join(err, os.Remove(filepath.Join(d.path, e.Name())))

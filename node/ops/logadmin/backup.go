@@ -24,16 +24,9 @@ const (
 	restoreTimeout = 5 * time.Second
 )
 
-// WriteBackup writes a backup of the log to w. It returns the value of MissingAvatarsHeader.
-func (a *Admin) WriteBackup(ctx context.Context, w io.Writer) (missingAvatars string, err error) {
-	err = a.SpoolBackup(ctx, w, func(count string) { missingAvatars = count })
-	return missingAvatars, err
-}
-
-// StreamBackup is like WriteBackup, but needs no disk space. It fails if w is so slow that etcd compacts the log meanwhile.
-func (a *Admin) StreamBackup(ctx context.Context, w io.Writer) (missingAvatars string, err error) {
-	err = a.Log.Backup(ctx, w, a.avatarFiles(ctx, func(count string) { missingAvatars = count }))
-	return missingAvatars, err
+// StreamBackup is like SpoolBackup, but needs no disk space. It fails if w is so slow that etcd compacts the log meanwhile.
+func (a *Admin) StreamBackup(ctx context.Context, w io.Writer, missingAvatars func(count string)) error {
+	return a.Log.Backup(ctx, w, a.avatarFiles(ctx, missingAvatars))
 }
 
 // SpoolBackup writes the whole backup to disk before it sends any of it. Otherwise a slow client could still be reading when
