@@ -63,17 +63,18 @@ func (s *Staged) gatherDisk(ctx context.Context) {
 func (s *Staged) takeNewer(name string, f file) {
 	old, had := s.files[name]
 	switch note := "Rolled back the keys or settings in " + strings.TrimPrefix(name, DataPrefix) + "."; {
-	case s.archive == nil, had && (f.modified.Before(old.modified) || bytes.Equal(f.data, old.data) || formOf(f.data) < formOf(old.data)):
-	case !s.r.Rollback:
+	case s.archive == nil, had && (f.modified.Before(old.modified) || formOf(name, f.data) < formOf(name, old.data)):
+	case !s.r.Rollback: // also if only the time differs, so that a version in between cannot replace it
 		s.files[name] = f
-	case had && !slices.Contains(s.Notes, note):
+	case had && !bytes.Equal(f.data, old.data) && !slices.Contains(s.Notes, note):
 		s.Notes = append(s.Notes, note)
 	}
 }
 
-// formOf ranks the content of a file, so that one that has been emptied or cut short ranks below its intact version.
-func formOf(data []byte) int {
-	if block, _ := pem.Decode(data); block != nil || json.Valid(data) {
+// formOf ranks the content of a file, so that one that has been emptied or cut short ranks below its intact version. A YAML file or a
+// numeric secret may be valid JSON by chance.
+func formOf(name string, data []byte) int {
+	if block, _ := pem.Decode(data); block != nil || json.Valid(data) && bytes.ContainsAny(data, "{[") && !isYAML(name) {
 		return 2
 	}
 	return min(1, len(bytes.Trim(data, "\x00")))

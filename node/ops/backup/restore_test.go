@@ -185,6 +185,30 @@ func TestRestoreReplacesOlderFiles(t *testing.T) {
 	s.want(newest, "mesh/token.key", "rotated")
 }
 
+// A setting was changed and then changed back, so its newest version has the same content as the backup's.
+func TestRestoreKeepsARevertedFile(t *testing.T) {
+	s := newSite(t, "mesh")
+	backup := s.use()
+	for _, text := range []string{`{"guest": true}`, "{}"} {
+		s.write("mesh/settings.json", text)
+		s.backUp(localOf(s.data).path, series{})
+	}
+	must(0, s.log.Close())
+	s.remove("mesh")
+	s.restore(backup, Restore{})
+	s.want(newest, "mesh/settings.json", "{}")
+}
+
+// Neither file is damaged, although only its earlier version is valid JSON.
+func TestNewerFileNeedNotBeJSON(t *testing.T) {
+	for _, c := range []struct{ name, old, next string }{{"/etc/node.yaml", "{}", "region: eu"}, {"/etc/secret", "1234", "rotated"}} {
+		s := &Staged{contents: contents{archive: new(Reader), files: map[string]file{c.name: {[]byte(c.old), time.Unix(1, 0)}}}}
+		if s.takeNewer(c.name, file{[]byte(c.next), time.Unix(2, 0)}); string(s.files[c.name].data) != c.next {
+			t.Errorf("%s has %q, want %q", c.name, s.files[c.name].data, c.next)
+		}
+	}
+}
+
 func TestRollback(t *testing.T) {
 	s := newSite(t, "mesh")
 	backup := s.use()
