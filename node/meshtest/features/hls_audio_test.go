@@ -18,7 +18,7 @@ import (
 	"rotunda/node/meshtest"
 )
 
-// heard is what an HLS listener has decoded of a room whose speaker sends a constant tone.
+// heard describes the audio that an HLS listener has decoded from a room whose speaker sends a constant tone.
 type heard struct {
 	decoder hlscrowd.Decoder
 	length  time.Duration
