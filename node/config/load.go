@@ -291,9 +291,9 @@ func Restart(running, fresh Config) []string {
 		if running.Log.Grow && f.key == "log.control" { // the node has followed the change
 			continue
 		}
-		// A page changes its certificate while it is open, and not between plain HTTP and TLS.
-		door := strings.HasPrefix(f.key, "http.") && f.value.String() != is[i].value.String() && (f.value.IsZero() || is[i].value.IsZero())
-		if (f.tag.Get("reload") != "true" || door) && !reflect.DeepEqual(f.value.Interface(), is[i].value.Interface()) {
+		// A running node can replace its certificate, but cannot switch between plain HTTP and TLS.
+		switchesTLS := (f.key == "http.cert" || f.key == "http.key") && f.value.IsZero() != is[i].value.IsZero()
+		if (f.tag.Get("reload") != "true" || switchesTLS) && !reflect.DeepEqual(f.value.Interface(), is[i].value.Interface()) {
 			keys = append(keys, f.key)
 		}
 	}

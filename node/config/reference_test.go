@@ -290,3 +290,13 @@ func TestRestart(t *testing.T) {
 		t.Error(d)
 	}
 }
+
+func TestAddingOrRemovingACDNNeedsNoRestart(t *testing.T) {
+	with := Config{HTTP: HTTP{CDNURL: "https://cdn.example.org"}}
+	if keys := Restart(Config{}, with); len(keys) > 0 {
+		t.Errorf("adding a CDN requires a restart for %v", keys)
+	}
+	if keys := Restart(with, Config{}); len(keys) > 0 {
+		t.Errorf("removing a CDN requires a restart for %v", keys)
+	}
+}
