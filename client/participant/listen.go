@@ -36,8 +36,8 @@ type ListenOptions struct {
 }
 
 // ErrNoAudio means that the listener joined the room but received no audio. Even a room in which no one speaks
-// sends a few packets per second.
-var ErrNoAudio = errors.New("no audio arrived: the room may not have started, or its audio does not reach this node")
+// sends a few packets per second, but a user with a microphone session receives only the other speakers.
+var ErrNoAudio = errors.New("no audio arrived: the room may not have started, you may be its only speaker, or its audio does not reach this node")
 
 // Listen receives a room's audio and returns a summary. The summary is nil if the listener failed before receiving any
 // audio. Listen returns [sink.ErrExists] if the file must not be overwritten, an [api.TokenError] for a malformed
