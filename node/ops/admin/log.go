@@ -103,9 +103,13 @@ func (l etcdLog) repair(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (l etcdLog) backUp(w http.ResponseWriter, r *http.Request) error {
-	return writeStream(w, "application/octet-stream", func(out io.Writer) error {
+	err := writeStream(w, "application/octet-stream", func(out io.Writer) error {
 		return l.SpoolBackup(r.Context(), out, func(count string) { w.Header().Set(logadmin.MissingAvatarsHeader, count) })
 	})
+	if err == nil {
+		l.audit(r, audit.Entry{Action: "backUpLog", Target: string(l.Node)})
+	}
+	return err
 }
 
 func (l etcdLog) restore(w http.ResponseWriter, r *http.Request) error {

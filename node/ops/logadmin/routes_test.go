@@ -144,6 +144,23 @@ func TestBackupOverASlowLine(t *testing.T) {
 	}
 }
 
+// A backup of the log has the data of all private rooms, so the audit log must show who has downloaded one.
+func TestBackupIsAudited(t *testing.T) {
+	t.Parallel()
+	log, err := etcd.Open(t.Context(), etcd.Config{Name: "one", DataDir: t.TempDir()})
+	must(t, err)
+	t.Cleanup(func() { must(t, log.Close()) })
+	var entries []audit.Entry
+	services := admin.Services{
+		Log: &logadmin.Admin{Node: "one", Dir: t.TempDir(), Log: log}, Audit: func(_ *http.Request, e audit.Entry) { entries = append(entries, e) },
+	}
+	w := httptest.NewRecorder()
+	services.Mux().ServeHTTP(w, httptest.NewRequest("GET", "/v1/log/backup", nil))
+	if w.Code != http.StatusOK || len(entries) != 1 || entries[0].Action != "backUpLog" || entries[0].Target != "one" {
+		t.Errorf("status %d and audit entries %+v, want 200 and one backUpLog", w.Code, entries)
+	}
+}
+
 func routesOf(log *logadmin.Admin) http.Handler {
 	return (&admin.Services{Log: log, Audit: func(*http.Request, audit.Entry) {}}).Mux()
 }
