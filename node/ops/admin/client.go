@@ -75,7 +75,9 @@ func (route Route[In, Out]) Open(ctx context.Context, c Client, in In) (*http.Re
 		return nil, err
 	}
 	res, err := c.HTTP.Do(req)
-	if failed, ok := errors.AsType[*url.Error](err); ok {
+	if failed, ok := errors.AsType[*url.Error](err); ok && errors.Is(err, ErrKeyFile) {
+		err = failed.Err
+	} else if ok {
 		err = fmt.Errorf("no node answers at %s: %w", c.Base, failed.Err) // the url.Error would repeat the address
 	}
 	if err != nil {

@@ -2,12 +2,17 @@ package admin
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"slices"
 
 	"rotunda/internal/localsocket"
 )
+
+// ErrKeyFile means that a request was not sent, because Transport.Key has failed.
+var ErrKeyFile = errors.New("cannot read the admin key")
 
 // Transport authenticates requests to an admin port. It uses TCP if the node accepts the request there, and otherwise the local socket that
 // the node names. So the TCP address alone selects the node, however it is spelled and however many nodes the machine has.
@@ -50,11 +55,14 @@ func (t Transport) withKey(r *http.Request) (*http.Request, error) {
 		return r, nil
 	}
 	key, err := t.Key()
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrKeyFile, err)
+	}
 	if key != "" {
 		r = r.Clone(r.Context())
 		r.Header.Set("Authorization", "Bearer "+key)
 	}
-	return r, err
+	return r, nil
 }
 
 // dialLocal connects to the node's local socket if the node would refuse r over TCP. It returns nil if r must use TCP.

@@ -57,11 +57,11 @@ func Open[In, Out any](ctx context.Context, addr string, route admin.Route[In, O
 	return res, Explain(addr, err)
 }
 
-// Explain adds the node's address to an error response, and a hint about --admin to any other error.
+// Explain adds the node's address to an error response, and a hint about --admin to an error in reaching the node.
 func Explain(addr string, err error) error {
 	switch {
-	case err == nil:
-		return nil
+	case err == nil || errors.Is(err, admin.ErrKeyFile):
+		return err
 	case errors.As(err, new(*admin.Error)):
 		return fmt.Errorf("the node at %s: %w", AdminClient(addr).Base, err)
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -30,7 +29,7 @@ func AdminKey() (string, error) {
 	if os.Getenv(admin.EnvKeyFile) == "" && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)) { // sudo may keep another user's home
 		return "", nil
 	} else if err != nil {
-		return "", fmt.Errorf("cannot read the admin key: %w", err)
+		return "", err
 	}
 	return strings.TrimSpace(string(text)), nil
 }
