@@ -169,8 +169,11 @@ func (m Mesh) Survey(ctx context.Context, o settings.Overview) ([]Node, error) {
 // listed nodes count.
 func (m Mesh) converge(ctx context.Context, o settings.Overview) ([]Node, error) {
 	all, err := m.nodes(ctx, o)
+	if err != nil { // without the member list, every node would appear to be stopped
+		return nil, fmt.Errorf("version %d is stored, but the command cannot check which nodes have applied it: %w", o.Version, err)
+	}
 	all = slices.DeleteFunc(all, func(n Node) bool { return n.Fingerprint == "" && (o.Rotation.Closed() || !n.State.Up()) })
-	return all, errors.Join(err, forRunning(all, func(n *Node) error {
+	return all, forRunning(all, func(n *Node) error {
 		return poll(ctx, applyTimeout, func() string {
 			status, err := m.order(ctx, n.ID, settings.Order{Fetch: o.Time})
 			follows := status.Mode != settings.Files && (status.Mode != settings.Older || n.Fingerprint != "" || o.Rotation != nil)
@@ -186,5 +189,5 @@ func (m Mesh) converge(ctx context.Context, o settings.Overview) ([]Node, error)
 			}
 			return fmt.Sprintf("%s has not applied version %d: %s", n.ID, o.Version, cmp.Or(status.Error, "see its log"))
 		})
-	}))
+	})
 }
