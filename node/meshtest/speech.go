@@ -41,7 +41,7 @@ var SweepPackets = sync.OnceValues(func() (packets [][]byte, err error) {
 
 // WantSweep checks that the listener's file has every packet of speakSweep unchanged, from the first that arrived. Unlike
 // sequence numbers, this also reveals a frame that a home has concealed or skipped. Each move of the home may repeat the
-// audio by which the path became longer.
+// audio by which the path became longer. A listener who moves meanwhile may skip the rest of that repetition, but nothing new.
 func (l OggListener) WantSweep(t *testing.T, homeMoves int) {
 	t.Helper()
 	const repeatMax = 20
@@ -49,6 +49,7 @@ func (l OggListener) WantSweep(t *testing.T, homeMoves int) {
 	noError(t, err)
 	r, err := opus.NewReader(l.ogg)
 	noError(t, err)
+	behind := 0 // how many frames after the previous one were heard already
 	for n, previous := 0, -1; ; n++ {
 		p, err := r.Next()
 		if errors.Is(err, io.EOF) && previous >= 0 {
@@ -62,8 +63,11 @@ func (l OggListener) WantSweep(t *testing.T, homeMoves int) {
 			t.Errorf("packet %d, after frame %d, is not from the sweep", n, previous)
 			continue
 		case repeated == 0:
+			behind = max(behind-1, 0)
 		case repeated <= repeatMax && homeMoves > 0:
-			homeMoves--
+			homeMoves, behind = homeMoves-1, behind+repeated-1
+		case len(sent)-repeated <= behind && homeMoves > 0:
+			homeMoves, behind = homeMoves-1, max(behind-(len(sent)-repeated)-1, 0)
 		default:
 			t.Errorf("packet %d is frame %d of the sweep, and follows frame %d", n, i, previous)
 		}
