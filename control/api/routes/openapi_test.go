@@ -72,7 +72,7 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 		"/v1/rooms/{room}/rotation/extend": "post", "/v1/rooms/{room}/reports": "post", "/v1/rooms/{room}/log": "get",
 		"/v1/operator/reports/{report}/evidence": "get", "/v1/operator/reports/{report}/evidence/{id}": "get", "/v1/operator/rooms/{room}/takedown": "post",
 		"/v1/operator/rooms/{room}/stats": "get", "/v1/operator/users/{user}": "delete",
-		"/v1/hosts/{user}/reports":        "post", "/v1/rooms/{room}/replay/reports": "post",
+		"/v1/hosts/{user}/reports": "post", "/v1/rooms/{room}/replay/reports": "post",
 		"/v1/reports": "get", "/v1/people": "get", "/v1/profile": "delete get patch", "/v1/profile/avatar": "delete put",
 		"/v1/profile/sign-out": "post", "/v1/avatars/{hash}": "get",
 		"/v1/sign-in": "get", "/v1/sign-in/callback": "get", "/v1/sign-in/token": "post",
