@@ -37,7 +37,7 @@ func adopt(data string, forService bool, others ...string) error {
 	entries, unreadable := os.ReadDir(data)
 	for _, e := range entries {
 		if e.Type() == fs.ModeSymlink {
-			err = errors.Join(err, chownLinked(filepath.Join(data, e.Name()), uid, gid))
+			err = errors.Join(err, chownLinked(filepath.Join(data, e.Name()), uid, gid, chownAll))
 		}
 	}
 	root, unopened := os.OpenRoot(data)
@@ -50,7 +50,7 @@ func adopt(data string, forService bool, others ...string) error {
 
 // chownLinked changes the owner of the tree that a symbolic link leads to. The node's user may have made the link, so the directory must
 // already be theirs, unless root has linked it as the place of the log or the recordings.
-func chownLinked(link string, uid, gid int) error {
+func chownLinked(link string, uid, gid int, chown func(root *os.Root, uid, gid int) error) error {
 	ownerOf := func(info fs.FileInfo, err error) int {
 		if err != nil {
 			return -1
@@ -66,7 +66,7 @@ func chownLinked(link string, uid, gid int) error {
 	after, err := os.Lstat(link)
 	bulk := filepath.Base(link) == "log" || filepath.Base(link) == "recordings"
 	if ownerOf(root.Stat(".")) == uid || bulk && ownerOf(after, err) == 0 && os.SameFile(before, after) {
-		return chownAll(root, uid, gid)
+		return chown(root, uid, gid)
 	}
 	entries, _ := fs.ReadDir(root.FS(), ".")
 	for _, e := range entries {

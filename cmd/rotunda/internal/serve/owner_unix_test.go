@@ -10,10 +10,26 @@ import (
 	"testing"
 )
 
-// Only root can give files away, so for any other user nothing may change.
+// The link and its directory belong to the test's user, who is root in CI.
+func TestChownFollowsOnlyTrustedLinks(t *testing.T) {
+	self := os.Geteuid()
+	for _, c := range []struct {
+		name string
+		uid  int
+		want bool
+	}{{"avatars", self, true}, {"avatars", self + 1, false}, {"log", self + 1, self == 0}, {"recordings", self + 1, self == 0}} {
+		link, changed := filepath.Join(t.TempDir(), c.name), false
+		err := errors.Join(os.Symlink(t.TempDir(), link), chownLinked(link, c.uid, -1, func(*os.Root, int, int) error { changed = true; return nil }))
+		if err != nil || changed != c.want {
+			t.Errorf("%+v: changed is %t (%v)", c, changed, err)
+		}
+	}
+}
+
+// Only root outside a user namespace can give files away, so otherwise nothing may change.
 func TestAdoptFollowsLinksToTheNodesDisks(t *testing.T) {
 	root, self := t.TempDir(), os.Geteuid()
-	user := map[bool]int{true: 990, false: self}[self == 0]
+	user := map[bool]int{true: 990, false: self}[os.Chown(t.TempDir(), 990, -1) == nil]
 	links := map[string]struct{ link, disk, want int }{"log": {user, user, user}, "recordings": {self, self, user}, "avatars": {user, self, self}}
 	data := filepath.Join(root, "data")
 	err := errors.Join(os.Mkdir(data, 0o700), os.Chown(data, user, -1))
