@@ -81,8 +81,8 @@ func TestModerationFromATerminal(t *testing.T) {
 	awaitOutput(t, here, `#token=`, "invite", "--host", "grace hopper", "--renew")
 	awaitOutput(t, there, "(?s)^revoked "+hostLink+".*still has the link", "invite", "revoke", hostLink)
 	awaitOutput(t, here, hostLink+` +- +revoked`, "invite", "list")
-	awaitOutput(t, there, "^revoked all links of grace hopper", "hosts", "revoke", "Grace Hopper")
-	grace := awaitOutput(t, here, `(h_\w+) +grace hopper +revoked +0`, "hosts")[1]
+	awaitOutput(t, there, "^revoked all links of (?i:grace hopper)", "hosts", "revoke", "Grace Hopper")
+	grace := awaitOutput(t, here, `(h_\w+) +(?i:grace hopper) +revoked +0`, "hosts")[1]
 	awaitOutput(t, here, "deleted .*"+grace, "users", "delete", grace, "--yes")
 	awaitOutput(t, here, `(?m)voting +yes +yes$`, "log", "members")
 	if _, err := ada.Room(t.Context(), id); err != nil { // keeps the room loaded
