@@ -106,6 +106,15 @@ func (n *Node) backUpBeforeStart(ctx context.Context, log env.Log) {
 	}
 }
 
+// recoverSharedLog restores a log that all of its control nodes have lost. A sole control node has done that in openLog.
+func (n *Node) recoverSharedLog(ctx context.Context, s *services) error {
+	if s.logAdmin == nil || s.logAdmin.External || len(s.logAdmin.Config.Peers) < 2 {
+		return nil
+	}
+	empty := n.logStart.empty.Load()
+	return backup.RecoverShared(ctx, n.describeBackup(), n.logger, s.logAdmin.Log, empty != nil && *empty, s.logAdmin.AutoStreams)
+}
+
 // oneMachineProblem says if the loss of this machine would destroy the log and all of its backups.
 func (n *Node) oneMachineProblem() string {
 	if !n.Started() || n.localBackupWarnings.Load() == nil || len(n.cfg.Log.Endpoints) > 0 || n.permanentCores() > 1 || n.backsUpElsewhere.Load() {

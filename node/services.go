@@ -87,6 +87,9 @@ func (n *Node) runServices(ctx context.Context) error {
 	if err := n.openAPI(s, stopping.Done()); err != nil {
 		return err
 	}
+	if err := n.recoverSharedLog(ctx, s); err != nil {
+		return fmt.Errorf("control log: %w", err)
+	}
 	if err := n.publish(s); err != nil {
 		return err
 	}

@@ -50,6 +50,10 @@ func TestBackupAndRestore(t *testing.T) {
 		t.Errorf("restoring over the same rooms: %d %s, want 200 and the reason", status, answer)
 	}
 
+	if status, answer := old.Nth(0).AdminRequest("POST", "/v1/log/restore", nil); status != http.StatusOK || !bytes.Contains(answer, []byte("nothing was restored")) {
+		t.Errorf("restoring local backups that add nothing: %d %s, want 200 and the reason", status, answer)
+	}
+
 	// An empty log is one that no room was ever created in.
 	young := startRealNodes(t, 1, nil)
 	if status, answer := young.Nth(0).AdminRequest("POST", "/v1/log/restore", strings.NewReader("rubbish")); status != http.StatusUnprocessableEntity {

@@ -10,6 +10,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"rotunda"
 	"rotunda/control/eventlog"
@@ -21,6 +22,8 @@ const (
 	restoreBytes  = 1 << 20
 	// lineageKey holds the log's eventlog.Lineage as JSON once a restore has completed. Like idKey, it is outside the prefix.
 	lineageKey = "/rotunda/restored"
+	// restoreLock is the prefix of the mutex of restores, which a node that has died holds for another restoreLockTTL seconds.
+	restoreLock, restoreLockTTL = "/rotunda/restoring", 10
 )
 
 // ErrNotEmpty means that the target log has a conflicting history for a stream.
@@ -33,11 +36,20 @@ type Restored struct {
 }
 
 // Restore merges an image from this package into the log, which may be in use, and verifies the streams that it has written. A node's
-// concurrent write wins. An interrupted restore can be repeated.
+// concurrent write wins. An interrupted restore can be repeated. Restores run one at a time, because an older copy could otherwise
+// win against a newer one.
 //
 // It writes nothing and returns ErrNotEmpty if an unrelated log has a different history for a stream, unless that is among the automatic
 // streams, which nodes write at startup. The error wraps eventlog.ErrBroken if everything was restored but the image has a damaged stream.
 func (l *Log) Restore(ctx context.Context, from *eventlog.Image, automatic ...rotunda.RoomID) (done Restored, err error) {
+	lock, err := concurrency.NewSession(l.client(), concurrency.WithContext(ctx), concurrency.WithTTL(restoreLockTTL))
+	if err == nil {
+		defer lock.Close()
+		err = concurrency.NewMutex(lock, restoreLock).Lock(ctx)
+	}
+	if err != nil {
+		return done, fmt.Errorf("restore: %w", appendError(err))
+	}
 	live, err := l.liveImage(ctx)
 	if err != nil {
 		return done, fmt.Errorf("restore: %w", err)

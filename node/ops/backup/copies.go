@@ -1,6 +1,8 @@
 package backup
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -29,8 +31,8 @@ func (c *Copies) add(ctx context.Context, name string, im *eventlog.Image) {
 	c.Log = im
 }
 
-// addStored merges the backups in a place that are later than a time and that accept agrees to. Of a node's scheduled backups, which may be
-// large, it reads only the newest intact one.
+// addStored merges the backups in a place that are later than a time and that accept agrees to. Of a node's backups elsewhere, which may be
+// large, it merges only the newest intact one.
 func (c *Copies) addStored(ctx context.Context, place store, after time.Time, accept func(contents) bool) {
 	all, err := place.list(ctx)
 	if err != nil {
@@ -39,12 +41,13 @@ func (c *Copies) addStored(ctx context.Context, place store, after time.Time, ac
 	var read history
 	local := after.IsZero()
 	for _, b := range historyOf(all, func(b stored) bool { return b.at.After(after) && !slices.Contains(c.names, b.name()) }) {
-		if !local && (time.Until(b.at) > futureMax || slices.ContainsFunc(read, func(other stored) bool { return other.node == b.node })) {
+		if !local && (time.Until(b.at) > futureMax || slices.ContainsFunc(read, func(other stored) bool { return b.node != "" && other.node == b.node })) {
 			continue
 		}
 		if found, err := readStored(ctx, place, b, c.keys, local); err != nil {
 			c.Unread = append(c.Unread, fmt.Sprintf("%s: %v", b.name(), err))
-		} else if read = append(read, b); accept(found) {
+		} else if accept(found) {
+			read = append(read, b)
 			c.add(ctx, b.name(), found.log)
 		}
 	}
@@ -81,12 +84,16 @@ func (c *Copies) RollBack(ctx context.Context, to *eventlog.Image) (undone []str
 		for at := change.From.End(); at.Seq < change.To.End().Seq; {
 			entries, _, err := change.To.History.Reader.Read(ctx, change.ID, at, 1)
 			if err != nil || len(entries) == 0 { // they have been compacted
-				counts["event"] += int(change.To.End().Seq - at.Seq)
+				counts["compacted event"] += int(change.To.End().Seq - at.Seq)
 				break
 			}
-			var event struct{ Type string }
-			_ = json.Unmarshal(entries[0].Data, &event) // a sealed event has no type
-			counts[strings.TrimSpace(event.Type+" event")]++
+			var event struct{ Type, Action string } // an audit entry has an action
+			data := entries[0].Data
+			data = data[max(0, bytes.IndexByte(data, '{')):] // the events of a private room have a prefix
+			if json.Unmarshal(data, &event) != nil && !json.Valid(data) {
+				event.Type = "encrypted"
+			}
+			counts[strings.TrimSpace(cmp.Or(event.Type, event.Action)+" event")]++
 			at = eventlog.Position{Seq: entries[0].Seq, Hash: entries[0].Hash(change.ID)}
 		}
 		var parts []string

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"encoding/pem"
@@ -37,8 +38,13 @@ func (s *Staged) gather(ctx context.Context) {
 	if !etcd.InUse(logDir(s.About.Data)) {
 		s.gatherDisk(ctx)
 	}
-	if s.r.Origin.store != nil { // it may have the backups of other meshes
-		s.copies.addStored(ctx, s.r.Origin.store, s.About.Taken, func(found contents) bool { return accept(found, false) })
+	place := s.r.Origin.store
+	if s.r.Origin.dir != "" {
+		place = neighbors{directory{path: s.r.Origin.dir}, s.r.Keys}
+	}
+	if place != nil { // it may have the backups of other meshes
+		taken := cmp.Or(s.About.Taken, s.log.Taken, time.Unix(0, 0)) // a log backup of an earlier release has no time
+		s.copies.addStored(ctx, place, taken, func(found contents) bool { return accept(found, false) })
 	}
 	if s.sameNode = sameKey || s.sameMesh && !Generated(s.About.Data) && s.mayBeLocal(); s.sameNode {
 		_ = eachFile(s.About, func(_, name string, f file) error { s.takeNewer(name, f); return nil }) // the backup replaces an unreadable file

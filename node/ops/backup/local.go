@@ -20,7 +20,7 @@ import (
 const (
 	// localDir, in the data directory, holds the local backups, and sourceFile with the source of the newest.
 	localDir, sourceFile = "local-backups", "source.json"
-	// recoveredFile, in localDir, describes the last recovery of OpenLog. It is reported for dailyFor.
+	// recoveredFile, in localDir, describes the last recovery of the log. It is reported for dailyFor.
 	recoveredFile = "recovered.txt"
 	// dailyFor is how long the first backup of a day is kept, and upgradeFor the last one before an upgrade. Both are below the week within
 	// which deleted data must have left the disk.

@@ -20,15 +20,14 @@ import (
 type Origin struct {
 	io.ReadCloser
 	Name  string
-	store store
+	dir   string // of a file
+	store store  // a bucket
 }
 
-// OpenFile opens a backup in a file. If a node has named that file, the restore also reads the later backups in its directory, unless any
-// user could have put one there.
+// OpenFile opens a backup in a file. The restore also reads the later backups in its directory.
 func OpenFile(path string) (o Origin, err error) {
-	_, scheduled := parseName(filepath.Base(path))
-	if dir, err := os.Stat(filepath.Dir(path)); err == nil && scheduled && dir.Mode().Perm()&0o002 == 0 {
-		o.store = directory{path: filepath.Dir(path)}
+	if target, err := filepath.EvalSymlinks(path); err == nil && isRegular(target) {
+		o.dir = filepath.Dir(target)
 	}
 	o.Name = path
 	o.ReadCloser, err = os.Open(path)
@@ -78,5 +77,5 @@ func OpenNewest(ctx context.Context, b *bucket.Bucket, c Choice) (Origin, error)
 		return Origin{}, errors.New("the bucket has no such backup")
 	}
 	in, err := place.open(ctx, h[0])
-	return Origin{in, h[0].name(), place}, err
+	return Origin{ReadCloser: in, Name: h[0].name(), store: place}, err
 }

@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -95,7 +96,7 @@ func (s *site) use() (backup string) {
 	s.write("recordings/ended/1/a", "wh0le")
 	backup = s.backUp(s.t.TempDir(), series{whole: true})
 	s.backUpLocally()
-	must(s.log.Append(ctx, "room", eventlog.Batch{After: end, Records: []eventlog.Record{{ID: "2", Data: []byte(`{"type":"banned"}`)}}}))
+	must(s.log.Append(ctx, "room", eventlog.Batch{After: end, Records: []eventlog.Record{{ID: "2", Data: []byte(`P1 {"type":"banned"}`)}}})) // as in a private room
 	eventlogtest.MustAppend(s.t, s.log, "later", eventlog.Position{}, "created")
 	must(0, table.Update(ctx, eventlog.Update{Delete: []string{"deleted"}}))
 	s.write("mesh/token.key", "rotated")
@@ -215,7 +216,7 @@ func TestRollback(t *testing.T) {
 	s.backUpLocally()
 	must(0, s.log.Close())
 	notes := strings.Join(s.restore(backup, Restore{Rollback: true}).Notes, "\n")
-	wantError(t, errors.New(notes), "room: 1 banned event", "later: 1 event", "_added-later: 1 row", "token.key")
+	wantError(t, errors.New(notes), "room: 1 banned event", "later: 1 encrypted event", "_added-later: 1 row", "token.key")
 	s.want(earlier, "mesh/token.key", "stolen", "recordings/later/1/a", "")
 	s.restore(backup, Restore{}) // the local backup still has what was undone
 	s.want(earlier, "mesh/token.key", "stolen")
@@ -267,4 +268,64 @@ func TestDamagedLocalBackupIsReported(t *testing.T) {
 	in.Close()
 	wantError(t, errors.New(strings.Join(s.restore(in.Name, Restore{}).Missing, "")), "newest local backup")
 	s.want(earlier, "mesh/token.key", "rotated")
+}
+
+func TestRestoreMergesLaterBackupsOfAnyName(t *testing.T) {
+	s, other, dir := newSite(t, "mesh"), newSite(t, "other"), t.TempDir()
+	monday, tuesday := filepath.Join(dir, "monday.backup"), filepath.Join(dir, "tuesday")
+	must(0, errors.Join(os.Rename(s.use(), monday), os.Rename(s.backUp(t.TempDir(), series{whole: true}), tuesday)))
+	other.now = s.now // another mesh has a node of the same name, and a later backup
+	other.write("mesh/token.key", "foreign")
+	must(0, errors.Join(os.Rename(other.backUp(t.TempDir(), series{}), filepath.Join(dir, "other.backup")), s.log.Close()))
+	write(t, filepath.Join(dir, "notes.txt"), "not a backup")
+	restoreMonday := func() string {
+		s.remove("log", "mesh", localDir)
+		return strings.Join(s.restore(monday, Restore{}).Notes, "\n")
+	}
+	if notes := restoreMonday(); !strings.Contains(notes, "monday.backup and tuesday") || strings.Contains(notes, "Could not") {
+		t.Errorf("the notes are %q", notes)
+	}
+	s.want(newest, "mesh/token.key", "rotated")
+	for _, writable := range []string{dir, tuesday} {
+		must(0, os.Chmod(writable, 0o777))
+		wantError(t, errors.New(restoreMonday()), "tuesday: skipped, because any user can write to "+writable+";")
+		s.want(earlier, "mesh/token.key", "stolen")
+		must(0, os.Chmod(writable, 0o700))
+	}
+}
+
+func TestSharedLogRecovers(t *testing.T) {
+	// backUp writes the only local backup of a node that shares its log.
+	backUp := func(data string, from *site) {
+		service := from.service()
+		about := service.Describe()
+		about.Mesh, about.Control = "mesh", []config.ControlNode{{ID: "a"}, {ID: "b"}}
+		service.Describe = func() About { return about }
+		_, _, err := service.write(t.Context(), directory{localOf(data).path, func(int64) error { return nil }}, series{})
+		write(t, filepath.Join(data, localDir, sourceFile), string(must(json.Marshal(source{Seen: must(from.log.Seen(t.Context()))}))))
+		must(0, err)
+	}
+	old, s, older, newer, encrypted := newSite(t, "mesh"), newSite(t, "mesh"), t.TempDir(), t.TempDir(), t.TempDir()
+	start := func(data, mesh string) error {
+		return RecoverShared(t.Context(), About{Data: data, Mesh: mesh}, slog.New(slog.DiscardHandler), s.log, true, nil)
+	}
+	must(0, old.log.Table("_added-later").Update(t.Context(), eventlog.Update{Put: []eventlog.Row{{Key: "deleted"}}}))
+	backUp(older, old)
+	old.use()
+	backUp(newer, old)
+	_, public, err := NewKey()
+	old.recipients = []string{must(public, err)}
+	backUp(encrypted, old)
+
+	wantError(t, start(encrypted, "mesh"), "--new-log", "--key")
+	if must(0, start(newer, "another mesh")); must(s.log.Head(t.Context(), "room")).Seq != 0 {
+		t.Fatal("the log of another mesh was imported")
+	}
+	done := make(chan error)
+	for _, data := range []string{older, newer} {
+		go func() { done <- start(data, "mesh") }()
+	}
+	must(0, errors.Join(<-done, <-done))
+	must(0, errors.Join(start(encrypted, "mesh"), s.log.Close())) // the log now has its data
+	s.want(newest)
 }

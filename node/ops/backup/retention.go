@@ -33,12 +33,13 @@ type stored struct {
 	node       rotunda.NodeID
 	at         time.Time
 	kind       kind
-	incomplete bool // it can be restored, but lacks some data
+	incomplete bool   // it can be restored, but lacks some data
+	file       string // set only by neighbors
 }
 
 // name returns the name under which the backup is written, before it is known to be incomplete.
 func (b stored) name() string {
-	return string(b.node) + "_" + b.at.UTC().Format(timeLayout) + cmp.Or(string(b.kind), nameSuffix)
+	return cmp.Or(b.file, string(b.node)+"_"+b.at.UTC().Format(timeLayout)+cmp.Or(string(b.kind), nameSuffix))
 }
 
 // parseName is the inverse of stored.name. It also accepts incompleteSuffix.

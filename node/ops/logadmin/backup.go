@@ -112,8 +112,10 @@ func (a *Admin) restoreLog(ctx context.Context, named *eventlog.Image, rollback 
 		return nil, fmt.Errorf("%w: a rollback needs an empty log; stop the node, and use `rotunda restore --rollback`", etcd.ErrNotEmpty)
 	} else if rollback {
 		notes = copies.RollBack(ctx, named)
+	} else if copies.Log == nil && len(copies.Unread) > 0 {
+		return nil, errors.New(strings.Join(copies.Notes(), "\n"))
 	} else if copies.Log == nil {
-		return nil, errors.New(strings.Join(append([]string{"no local backup has data that the log lacks"}, copies.Notes()...), "\n"))
+		return []string{"nothing was restored: no local backup has data that the log lacks"}, nil
 	}
 	done, err := a.Log.Restore(ctx, copies.Log, a.AutoStreams...)
 	if err != nil {

@@ -116,7 +116,7 @@ whatever the machine already has into a directory below the data directory, and 
   rotunda restore fra.backup --key backup.key --check
   rotunda restore https://s3.example.org/rotunda/recordings --key backup.key
 
-The node gets the newest intact data, keys and settings from all copies: the backup, later scheduled ones beside it, the
+The node gets the newest intact data, keys and settings from all copies: the backup, later backups beside it, the
 local backups in the data directory, and the disk itself. Without an argument, it uses the last two.
 --rollback restores the backup as it is instead, and lists what that undoes.
 
