@@ -23,6 +23,7 @@ require (
 	github.com/minio/minio-go/v7 v7.4.1
 	github.com/oschwald/maxminddb-golang/v2 v2.10.1
 	github.com/pion/dtls/v3 v3.1.16
+	github.com/pion/dtls/v4 v4.0.5
 	github.com/pion/ice/v4 v4.4.14
 	github.com/pion/interceptor v0.1.54
 	github.com/pion/logging v0.2.4

@@ -3,7 +3,6 @@ package media
 import (
 	"bytes"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
@@ -13,9 +12,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/pion/dtls/v3"
-	"github.com/pion/dtls/v3/pkg/crypto/elliptic"
-	message "github.com/pion/dtls/v3/pkg/protocol/handshake"
+	"github.com/pion/dtls/v4"
+	"github.com/pion/dtls/v4/pkg/crypto/ciphersuite"
+	"github.com/pion/dtls/v4/pkg/crypto/elliptic"
+	"github.com/pion/dtls/v4/pkg/protocol"
+	message "github.com/pion/dtls/v4/pkg/protocol/handshake"
 	"github.com/pion/transport/v5/deadline"
 
 	"rotunda/internal/wait"
@@ -139,8 +140,9 @@ type handshake struct {
 	silent      atomic.Bool        // send nothing more
 	deadline    *deadline.Deadline // of ReadFrom
 
-	mu     sync.Mutex // guards what follows
-	flight [][]byte   // everything sent since the last datagram arrived
+	mu       sync.Mutex // guards what follows
+	flight   [][]byte   // the latest datagrams that were sent without one arriving in between
+	received bool       // a datagram has arrived since
 
 	serverRandom [randomLen]byte
 }
@@ -159,7 +161,7 @@ func (h *handshake) ReadFrom(b []byte) (int, net.Addr, error) {
 	select {
 	case d := <-h.in:
 		h.mu.Lock()
-		h.flight = nil
+		h.received = true
 		if random, ok := serverHello(d); ok && h.client {
 			h.serverRandom = random
 		}
@@ -179,6 +181,9 @@ func (h *handshake) WriteTo(b []byte, _ net.Addr) (int, error) {
 		return len(b), nil
 	}
 	h.mu.Lock()
+	if h.received {
+		h.flight, h.received = nil, false
+	}
 	h.flight = append(h.flight, bytes.Clone(b))
 	h.mu.Unlock()
 	h.session.server.reply(to.origin(), b)
@@ -270,8 +275,8 @@ func (n *Session) shake(h *handshake) {
 
 // run does the handshake and returns what the session needs later.
 func (h *handshake) run(ctx context.Context) (*srtp.Sender, *secrets, error) {
-	var log keyLog
-	c, err := h.conn(&log)
+	log := keyLog{}
+	c, err := h.conn(log)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -287,12 +292,14 @@ func (h *handshake) run(ctx context.Context) (*srtp.Sender, *secrets, error) {
 	return h.export(&state, srtp.Profile(profile), log)
 }
 
-// conn starts the handshake.
-func (h *handshake) conn(log *keyLog) (*dtls.Conn, error) {
+// conn starts the handshake. As the client, we offer DTLS 1.3. The first STUN check then starts the handshake, and audio follows the
+// peer's first flight, which saves a round trip. A server could not send audio earlier with 1.3, because the peer is authenticated last.
+func (h *handshake) conn(log keyLog) (*dtls.Conn, error) {
 	both := []dtls.Option{
 		dtls.WithCertificates(h.cert.tls),
-		dtls.WithCipherSuites(dtls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256), // RFC 8827 §6.5: every client has it
-		dtls.WithEllipticCurves(elliptic.P256),                              // every client has it, and in Go it takes little more than half of X25519's time
+		dtls.WithCipherSuites(ciphersuite.TLS_AES_128_GCM_SHA256, ciphersuite.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256), // RFC 8827 §6.5
+		// Every client has P-256, and in Go it takes little more than half of X25519's time.
+		dtls.WithEllipticCurves(elliptic.P256),
 		dtls.WithSRTPProtectionProfiles(dtls.SRTP_AEAD_AES_128_GCM, dtls.SRTP_AES128_CM_HMAC_SHA1_80),
 		dtls.WithExtendedMasterSecret(dtls.RequireExtendedMasterSecret),
 		dtls.WithInsecureSkipVerify(true), // the fingerprint is checked, not a name
@@ -311,9 +318,10 @@ func (h *handshake) conn(log *keyLog) (*dtls.Conn, error) {
 		for _, o := range both {
 			options = append(options, o)
 		}
-		return dtls.ClientWithOptions(h, h.LocalAddr(), options...)
+		return dtls.Client(h, h.LocalAddr(), options...)
 	}
 	options := []dtls.ServerOption{
+		dtls.WithMaxVersion(protocol.Version1_2),
 		dtls.WithInsecureSkipVerifyHello(true), // STUN has proved the address: no cookie is needed
 		dtls.WithClientAuth(dtls.RequireAnyClientCert),
 		dtls.WithServerHelloMessageHook(func(m message.MessageServerHello) message.Message {
@@ -326,7 +334,7 @@ func (h *handshake) conn(log *keyLog) (*dtls.Conn, error) {
 	for _, o := range both {
 		options = append(options, o)
 	}
-	return dtls.ServerWithOptions(h, h.LocalAddr(), options...)
+	return dtls.Server(h, h.LocalAddr(), options...)
 }
 
 // export derives the keys of both directions (RFC 5764 §4.2).
@@ -368,17 +376,4 @@ func (h *handshake) export(state *dtls.State, profile srtp.Profile, log keyLog) 
 	}
 	s.flight, s.receiver = flight, receiver
 	return sender, s, nil
-}
-
-// keyLog takes the one line that the library writes: label, client random and master secret. We need them to protect alerts
-// after the library is closed. The line goes nowhere else.
-type keyLog struct{ clientRandom, master []byte }
-
-func (k *keyLog) Write(line []byte) (int, error) {
-	fields := bytes.Fields(line)
-	if len(fields) == 3 && string(fields[0]) == "CLIENT_RANDOM" {
-		k.clientRandom, _ = hex.AppendDecode(nil, fields[1])
-		k.master, _ = hex.AppendDecode(nil, fields[2])
-	}
-	return len(line), nil
 }

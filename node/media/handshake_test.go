@@ -17,10 +17,10 @@ import (
 
 // After the handshake: the last flight is sent again to who has not got it, within bounds, and a goodbye is understood.
 func TestSecrets(t *testing.T) {
-	var log keyLog
+	log := keyLog{}
 	var random [randomLen]byte
 	rand.Read(random[:])
-	fmt.Fprintf(&log, "CLIENT_RANDOM %064x %096x\n", 1, 2)
+	fmt.Fprintf(log, "CLIENT_RANDOM %064x %096x\n", 1, 2)
 	s, err := newSecrets(log, random, false)
 	if err != nil {
 		t.Fatal(err)
@@ -220,4 +220,23 @@ func TestLossyByReports(t *testing.T) {
 	if r, ok := n.Reception(); !ok || r.Lost != 51.0/256 {
 		t.Errorf("Reception = %+v %v", r, ok)
 	}
+}
+
+func FuzzRecords(f *testing.F) {
+	log := keyLog{}
+	fmt.Fprintf(log, "CLIENT_TRAFFIC_SECRET_0 01 %064x\n", 2)
+	fmt.Fprintf(log, "SERVER_TRAFFIC_SECRET_0 01 %064x\n", 3)
+	s, err := newSecrets(log, [randomLen]byte{}, true)
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add(s.closeNotify())
+	f.Add(new(secrets).closeNotify()[:recordHead])
+	f.Fuzz(func(t *testing.T, b []byte) {
+		for _, s := range []*secrets{s, {read: recordKey{key: s.read.key}}} {
+			if _, closed := s.record(time.Time{}, b); closed {
+				t.Errorf("%x has closed a session without its key", b)
+			}
+		}
+	})
 }

@@ -3,9 +3,7 @@ package media
 import (
 	"bytes"
 	"context"
-	"crypto/mlkem"
 	"crypto/sha256"
-	"encoding/binary"
 	"net"
 	"net/netip"
 	"strings"
@@ -13,45 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pion/dtls/v3"
-	"github.com/pion/dtls/v3/pkg/protocol/extension"
-	message "github.com/pion/dtls/v3/pkg/protocol/handshake"
+	"github.com/pion/dtls/v4"
+	"github.com/pion/dtls/v4/pkg/crypto/elliptic"
+	message "github.com/pion/dtls/v4/pkg/protocol/handshake"
 	"go.uber.org/goleak"
 
 	"rotunda/node/media/stun"
 )
-
-// raw is an extension of a ClientHello as its octets.
-type raw struct {
-	kind extension.TypeValue
-	data []byte
-}
-
-func (r raw) TypeValue() extension.TypeValue { return r.kind }
-func (r raw) Unmarshal([]byte) error         { return nil }
-func (r raw) Marshal() ([]byte, error) {
-	b := binary.BigEndian.AppendUint16(nil, uint16(r.kind))
-	return append(binary.BigEndian.AppendUint16(b, uint16(len(r.data))), r.data...), nil
-}
-
-// postQuantum is what browsers of 2025 and later add to a ClientHello: DTLS 1.3 among the versions (RFC 9147 §5.3), and shares of
-// X25519MLKEM768 and X25519, so that it is longer than a datagram may be.
-func postQuantum(t *testing.T) []extension.Extension {
-	key, err := mlkem.GenerateKey768()
-	if err != nil {
-		t.Fatal(err)
-	}
-	hybrid := append(key.EncapsulationKey().Bytes(), make([]byte, 32)...)
-	share := func(group uint16, key []byte) []byte {
-		b := binary.BigEndian.AppendUint16(nil, group)
-		return append(binary.BigEndian.AppendUint16(b, uint16(len(key))), key...)
-	}
-	shares := append(share(0x11ec, hybrid), share(0x001d, make([]byte, 32))...)
-	return []extension.Extension{
-		raw{extension.SupportedVersionsTypeValue, []byte{4, 0xfe, 0xfc, 0xfe, 0xfd}},
-		raw{extension.KeyShareTypeValue, append(binary.BigEndian.AppendUint16(nil, uint16(len(shares))), shares...)},
-	}
-}
 
 // browser is a client's socket, on which the first datagrams of the handshake meet with something.
 type browser struct {
@@ -156,11 +122,11 @@ func helloInPieces(t *testing.T, mtu int, meet func(send func([]byte), n int, b 
 		t.Fatalf("the check is not answered: %v", err)
 	}
 	length := 0
-	c, err := dtls.ClientWithOptions(&browser{UDPConn: conn, meet: meet}, at, dtls.WithCertificates(cert.tls), dtls.WithInsecureSkipVerify(true),
+	c, err := dtls.Client(&browser{UDPConn: conn, meet: meet}, at, dtls.WithCertificates(cert.tls), dtls.WithInsecureSkipVerify(true),
 		dtls.WithSRTPProtectionProfiles(dtls.SRTP_AEAD_AES_128_GCM), dtls.WithExtendedMasterSecret(dtls.RequireExtendedMasterSecret),
+		dtls.WithEllipticCurves(elliptic.X25519MLKEM768, elliptic.X25519, elliptic.P256), // as in browsers; the first one's key share exceeds a datagram
 		dtls.WithMTU(mtu), dtls.WithFlightInterval(200*time.Millisecond),
 		dtls.WithClientHelloMessageHook(func(m message.MessageClientHello) message.Message {
-			m.Extensions = append(m.Extensions, postQuantum(t)...)
 			if b, err := m.Marshal(); err == nil {
 				length = len(b)
 			}

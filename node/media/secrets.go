@@ -1,15 +1,11 @@
 package media
 
 import (
-	"crypto/aes"
-	"crypto/cipher"
-	"crypto/sha256"
-	"encoding/binary"
-	"errors"
+	"bytes"
+	"encoding/hex"
 	"time"
 
-	"github.com/pion/dtls/v3/pkg/crypto/prf"
-	message "github.com/pion/dtls/v3/pkg/protocol/handshake"
+	message "github.com/pion/dtls/v4/pkg/protocol/handshake"
 	"github.com/pion/logging"
 
 	"rotunda/node/media/srtp"
@@ -25,28 +21,9 @@ type secrets struct {
 	flight   [][]byte     // our last flight, for a client that missed it
 	resent   int
 	resentAt time.Time
-	read     recordKey // for the client's records
+	read     recordKey // for the peer's records
 	write    recordKey // for ours
 }
-
-// recordKey protects DTLS records of epoch 1: AES-128-GCM (RFC 5288).
-type recordKey struct {
-	key [16]byte
-	iv  [4]byte
-}
-
-// Records of DTLS 1.2 (RFC 6347 §4.1): type, version, epoch and sequence number, length, and then an explicit nonce.
-const (
-	recordHead      = 13
-	recordNonce     = 8
-	recordTag       = 16
-	recordAlert     = 21
-	recordHandshake = 22
-	alertLen        = 2
-	alertFatal      = 2
-	// closeSequence is the number of the one record sent after the handshake. It is above all that the library may have used.
-	closeSequence = 1 << 20
-)
 
 const (
 	// resentMax and resentEvery bound how often the last flight is sent again.
@@ -54,47 +31,46 @@ const (
 	resentEvery = 50 * time.Millisecond
 )
 
-// newSecrets derives the keys for records. client says that we are the DTLS client.
-func newSecrets(log keyLog, serverRandom [randomLen]byte, client bool) (*secrets, error) {
-	if len(log.clientRandom) == 0 || len(log.master) == 0 {
-		return nil, errors.New("the DTLS library did not export its keys")
+// keyLog holds the secrets that the library logs, by their label. We need them to protect alerts after the library is closed.
+// They go nowhere else.
+type keyLog map[string]struct{ clientRandom, secret []byte }
+
+func (k keyLog) Write(line []byte) (int, error) {
+	if fields := bytes.Fields(line); len(fields) == 3 {
+		entry := k[string(fields[0])]
+		entry.clientRandom, _ = hex.AppendDecode(nil, fields[1]) // the library has encoded them
+		entry.secret, _ = hex.AppendDecode(nil, fields[2])
+		k[string(fields[0])] = entry
 	}
-	keys, err := prf.GenerateEncryptionKeys(log.master, log.clientRandom, serverRandom[:], 0, 16, 4, sha256.New)
-	if err != nil {
-		return nil, err
+	return len(line), nil
+}
+
+// newSecrets derives the keys for records. client says that we are the DTLS client. Only DTLS 1.2 needs serverRandom.
+func newSecrets(log keyLog, serverRandom [randomLen]byte, client bool) (s *secrets, err error) {
+	s = &secrets{}
+	if master, ok := log["CLIENT_RANDOM"]; ok {
+		s.read, s.write, err = keys12(master.secret, master.clientRandom, serverRandom[:])
+	} else {
+		s.read, s.write, err = keys13(log["CLIENT_TRAFFIC_SECRET_0"].secret, log["SERVER_TRAFFIC_SECRET_0"].secret)
 	}
-	s := &secrets{}
-	copy(s.read.key[:], keys.ClientWriteKey)
-	copy(s.read.iv[:], keys.ClientWriteIV)
-	copy(s.write.key[:], keys.ServerWriteKey)
-	copy(s.write.iv[:], keys.ServerWriteIV)
 	if client {
 		s.read, s.write = s.write, s.read
 	}
-	return s, nil
+	return s, err
 }
 
-// record handles DTLS records that arrive after the handshake. A client that repeats its last flight has missed ours; again is
-// to be resent. closed says that the client ended the session or failed.
+// record handles DTLS records that arrive after the handshake. A peer that repeats its last flight has missed ours; again is
+// to be resent. closed says that the peer ended the session or failed.
 func (s *secrets) record(now time.Time, b []byte) (again [][]byte, closed bool) {
-	for len(b) >= recordHead {
-		size := recordHead + int(binary.BigEndian.Uint16(b[11:]))
-		if size > len(b) {
-			return nil, false
+	for r, rest := nextRecord(b); r != nil; r, rest = nextRecord(rest) {
+		if r.ofHandshake() && s.resent < resentMax && now.Sub(s.resentAt) >= resentEvery {
+			s.resent++
+			s.resentAt = now
+			again = s.flight
 		}
-		switch b[0] {
-		case recordHandshake:
-			if s.resent < resentMax && now.Sub(s.resentAt) >= resentEvery {
-				s.resent++
-				s.resentAt = now
-				again = s.flight
-			}
-		case recordAlert:
-			if level, what, ok := s.read.alert(b[:size]); ok && (level == alertFatal || what == 0) {
-				return nil, true
-			}
+		if level, what, ok := s.read.openAlert(r); ok && (level == alertFatal || what == closeNotify) {
+			return nil, true
 		}
-		b = b[size:]
 	}
 	return again, false
 }
@@ -109,51 +85,12 @@ func serverHello(b []byte) (random [randomLen]byte, ok bool) {
 	return [randomLen]byte(b[head+2:]), true
 }
 
-func (k *recordKey) aead() cipher.AEAD {
-	block, err := aes.NewCipher(k.key[:])
-	if err != nil {
-		panic(err) // the key's length is right
-	}
-	a, err := cipher.NewGCM(block)
-	if err != nil {
-		panic(err)
-	}
-	return a
-}
-
-// aad returns a record's associated data for that many bytes of content (RFC 5246 §6.2.3.3, RFC 6347 §4.1.2.1).
-func aad(record []byte, inside int) []byte {
-	out := make([]byte, 0, 13)
-	out = append(out, record[3:11]...)
-	out = append(out, record[:3]...)
-	return binary.BigEndian.AppendUint16(out, uint16(inside))
-}
-
-// alert decrypts an alert. ok is false if the client did not make it.
-func (k *recordKey) alert(record []byte) (level, what byte, ok bool) {
-	if len(record) != recordHead+recordNonce+alertLen+recordTag || binary.BigEndian.Uint16(record[3:]) != 1 {
-		return 0, 0, false
-	}
-	nonce := append(append(make([]byte, 0, 12), k.iv[:]...), record[recordHead:recordHead+recordNonce]...)
-	plain, err := k.aead().Open(nil, nonce, record[recordHead+recordNonce:], aad(record, alertLen))
-	if err != nil {
-		return 0, 0, false
-	}
-	return plain[0], plain[1], true
-}
-
 // closeNotify returns the record that ends the connection.
 func (s *secrets) closeNotify() []byte {
 	if s == nil {
 		return nil
 	}
-	b := make([]byte, recordHead+recordNonce, recordHead+recordNonce+alertLen+recordTag)
-	b[0], b[1], b[2] = recordAlert, 254, 253
-	binary.BigEndian.PutUint64(b[3:], 1<<48|closeSequence)
-	binary.BigEndian.PutUint16(b[11:], recordNonce+alertLen+recordTag)
-	copy(b[recordHead:], b[3:11])
-	nonce := append(append(make([]byte, 0, 12), s.write.iv[:]...), b[recordHead:]...)
-	return s.write.aead().Seal(b, nonce, []byte{1, 0}, aad(b, alertLen))
+	return s.write.sealAlert(alertWarning, closeNotify)
 }
 
 // quiet silences the DTLS library: peers could provoke a line with every packet.

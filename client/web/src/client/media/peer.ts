@@ -68,7 +68,8 @@ export async function negotiate(options: {
   // description starts ICE gathering, so it is delayed until the relays are known (RFC 9725 §4.6).
   const open = async (withRelays: boolean, iceRestart: boolean) => {
     const sdp = await offer(iceRestart);
-    const { answer, session, name, relays } = await api.offer(base, room, kind, sdp, limit.signal, options.pass, iceRestart ? "" : options.moved, options.saveData, options.language, options.replaces?.(), options.flags);
+    const sent = sdp.replaceAll(":actpass", ":passive"); // the node then starts the DTLS handshake, which saves a round trip
+    const { answer, session, name, relays } = await api.offer(base, room, kind, sent, limit.signal, options.pass, iceRestart ? "" : options.moved, options.saveData, options.language, options.replaces?.(), options.flags);
     options.accepted(session, name);
     if (withRelays && relays.length > 0) peer.setConfiguration({ ...peer.getConfiguration(), iceServers: relays });
     answered = answer;
