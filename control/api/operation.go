@@ -36,6 +36,7 @@ type Operation struct {
 	// PerAddress makes a write that needs no token honour Idempotency-Key, for each address. Once also documents the header.
 	PerAddress, Once bool
 	SkipsProfile     bool        // the request does not use the caller's name, so it does not wait for their profile
+	Compressed       bool        // a Web route's large responses are compressed, as those of every Call are
 	Crowd            bool        // a whole audience may call it at once; see Router.AwaitTurn
 	Consistency      Consistency // how new the state of the room in the path must be
 	Storage          Storage     // how the request counts against the storage budgets

@@ -358,8 +358,17 @@ func (x *exchange) handle() error {
 	if x.writes() && (rt.NeedsToken || rt.Once || rt.PerAddress) {
 		return x.once(x.w, r, once{x.caller(), cmp.Or(rt.BodyMax, BodyMax)}, x.metered(rt.Operation, rt.handler))
 	}
+	if rt.Kind == Call || rt.Compressed {
+		x.compressor.Serve(x.w, r, rt.handler)
+		return nil
+	}
 	rt.handler(x.w, r)
 	return nil
+}
+
+// AllowStoring lets a browser store the response to the request that ctx belongs to. It must revalidate it before each use.
+func AllowStoring(ctx context.Context) {
+	exchangeOf(ctx).w.Header().Set("Cache-Control", "private, no-cache")
 }
 
 // CookiesOf returns the cookies of the request that ctx belongs to.

@@ -9,6 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"rotunda/control/api/feed"
+	"rotunda/internal/compress"
 	"rotunda/internal/wait"
 )
 
@@ -20,6 +21,7 @@ type Router struct {
 	limits       Limiters
 	budgets      atomic.Pointer[Budgets]
 	answers      *answers
+	compressor   *compress.Compressor
 	feeds        *feed.Server
 	crowd        *wait.Turnstile
 	turns        *wait.Slots // of each address, for the requests that do not pass crowd
@@ -46,7 +48,7 @@ func (a *Router) router() *Router { return a }
 func newRouter(cfg Config) (*Router, error) {
 	a := &Router{
 		cfg: cfg, limits: newLimiters(cfg.Limits), answers: newAnswers(), crowd: wait.NewTurnstile(cfg.AudioLate), problems: problemTable(cfg.Extensions),
-		turns: wait.NewSlots(runtime.GOMAXPROCS(0)), mux: http.NewServeMux(), table: map[string]*route{},
+		turns: wait.NewSlots(runtime.GOMAXPROCS(0)), mux: http.NewServeMux(), table: map[string]*route{}, compressor: compress.New(),
 	}
 	a.feeds = a.newFeeds()
 	a.feeds.SetLimits(cfg.Limits.Streams, cfg.Limits.UserStreams, cfg.Limits.StreamsTotal)

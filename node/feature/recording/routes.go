@@ -46,7 +46,7 @@ func (a *routes) extension() api.Extension {
 			r.OfferRecording(a.offer)
 			a.register()
 			r.Handle(api.Operation{
-				Method: http.MethodGet, Path: "/feeds/{file}", Kind: api.Web, Edge: api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
+				Method: http.MethodGet, Path: "/feeds/{file}", Kind: api.Web, Compressed: true, Edge: api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
 			}, a.feeds.ServeHTTP)
 			if a.feeds != nil { // an edge only declares the routes
 				a.feeds.links = a.Links()

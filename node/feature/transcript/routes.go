@@ -166,6 +166,9 @@ func (a *routes) transcriptOf(ctx context.Context, in *transcriptCall) (body tra
 	if cues, body.Truncated, err = a.transcriptCues(ctx, s); err != nil {
 		return body, nil, err
 	}
+	if !s.ID.Private() && s.Recording.Edit.Access != room.AccessPrivate { // nothing private may outlast a sign-out in the browser's cache
+		api.AllowStoring(ctx)
+	}
 	body.Languages = []string{}
 	for _, c := range cues {
 		if !slices.Contains(body.Languages, c.Language) {

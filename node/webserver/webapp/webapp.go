@@ -23,6 +23,7 @@ import (
 
 	"rotunda"
 	"rotunda/client/web"
+	"rotunda/internal/compress"
 	"rotunda/internal/etag"
 	"rotunda/internal/roomlink"
 	"rotunda/node/webserver/brand"
@@ -298,7 +299,7 @@ func (a *asset) serve(w http.ResponseWriter, r *http.Request) {
 	h.Set("Cache-Control", a.cache)
 	h.Set("Vary", "Accept-Encoding")
 	body, tag := a.body, a.etag()
-	if a.gzipped != nil && acceptsGzip(r.Header.Get("Accept-Encoding")) {
+	if a.gzipped != nil && compress.AcceptsGzip(r.Header.Get("Accept-Encoding")) {
 		if short := a.gzipped(); short != nil {
 			body, tag = short, strings.TrimSuffix(tag, `"`)+`-gz"` // a strong tag names the bytes sent (RFC 9110 §8.8.3.3)
 			h.Set("Content-Encoding", "gzip")
@@ -315,17 +316,4 @@ func (a *asset) serve(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodHead {
 		_, _ = w.Write(body) // a reader that went away is its own affair
 	}
-}
-
-// acceptsGzip reads Accept-Encoding as far as we need it: gzip named, and not with q=0 (RFC 9110 §12.5.3).
-func acceptsGzip(header string) bool {
-	for field := range strings.SplitSeq(header, ",") {
-		coding, weight, _ := strings.Cut(field, ";")
-		if strings.EqualFold(strings.TrimSpace(coding), "gzip") {
-			q, found := strings.CutPrefix(strings.TrimSpace(weight), "q=")
-			v, err := strconv.ParseFloat(q, 64)
-			return !found || err != nil || v > 0
-		}
-	}
-	return false
 }
