@@ -1,0 +1,1 @@
+import"./chunk-S4TB25FV.js";

@@ -1,1 +1,0 @@
-import"./chunk-RBW4NOWH.js";

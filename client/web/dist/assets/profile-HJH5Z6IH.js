@@ -1,1 +1,0 @@
-import{a}from"./chunk-OTF7DZCT.js";import"./chunk-WBERDSNI.js";import"./chunk-H4HIF7UY.js";import"./chunk-UZO3GX4X.js";import"./chunk-ITH3PVER.js";import"./chunk-WY6G6Z7E.js";import"./chunk-UTBQ3OEB.js";import"./chunk-QGC6IKNL.js";import"./chunk-MT33LWAU.js";import"./chunk-RBW4NOWH.js";export{a as ProfileSheet};

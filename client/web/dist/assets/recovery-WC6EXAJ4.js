@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d,p as e}from"./chunk-WBERDSNI.js";import"./chunk-H4HIF7UY.js";import"./chunk-MT33LWAU.js";import"./chunk-RBW4NOWH.js";export{c as RecoveryOffer,d as RecoverySheet,e as ReplacedLink,b as hasSavedLink,a as markUnsaved};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-ITH3PVER.js";import"./chunk-WY6G6Z7E.js";import"./chunk-UTBQ3OEB.js";import"./chunk-QGC6IKNL.js";import"./chunk-MT33LWAU.js";import"./chunk-RBW4NOWH.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-YFHBKEFX.js";import"./chunk-UZO3GX4X.js";import"./chunk-MT33LWAU.js";import"./chunk-RBW4NOWH.js";export{b as Withdraw,c as WithdrawAfter,d as WithdrawalPage,a as useCopyWithdrawal};
