@@ -108,7 +108,8 @@ func visit(ctx context.Context, url, room string, slow bool, stay time.Duration)
 	if tap, err = chromedp.Run(within, chromedp.Evaluate[float64](`performance.now()`)); err != nil {
 		return 0, 0, err
 	}
-	if err = chromedp.Do(within, chromedp.Click(listen)); err != nil {
+	// The page ignores a mouse click for half a second after the button has appeared, but not a key.
+	if err = chromedp.Do(within, chromedp.SendKeys(listen, "\r")); err != nil {
 		return 0, 0, err
 	}
 	for {

@@ -73,10 +73,23 @@ const notifications = () =>
 /** shown returns the page's last frame, or the page itself if it has no iframe. */
 const shown = () => page.frames().at(-1);
 
-const press = async (name) => {
-  const button = `::-p-xpath(//*[self::button or self::a][not(@disabled)][@aria-label="${name}" or contains(normalize-space(.), "${name}")])`;
-  await (await shown().waitForSelector(button, { visible: true })).click();
+/** click clicks the control that matches an XPath. It repeats a click that the page ignored because the control had just appeared. */
+const click = async (xpath) => {
+  const watch = () => {
+    window.testIgnored = false;
+    addEventListener("click", (event) => (window.testIgnored = event.defaultPrevented), { capture: true, once: true });
+  };
+  for (const began = Date.now(); Date.now() - began < 30_000; await new Promise((done) => setTimeout(done, 250))) {
+    const control = await shown().waitForSelector(`::-p-xpath(${xpath})`, { visible: true });
+    await control.evaluate(watch);
+    await control.click();
+    const ignored = control.evaluate(() => window.testIgnored).catch(() => false); // a link may have left the page
+    if (!(await ignored)) return;
+  }
+  throw new Error(`the page ignores clicks on ${xpath}`);
 };
+
+const press = (name) => click(`//*[self::button or self::a][not(@disabled)][@aria-label="${name}" or contains(normalize-space(.), "${name}")]`);
 
 /** levels samples the level of the loudest incoming track (0 to 1) the given number of times, 50 ms apart. */
 const levels = (times) =>
@@ -137,7 +150,7 @@ const steps = {
       popup.gAlertListener.observe({ action, QueryInterface: ChromeUtils.generateQI(["nsIAlertAction"]) }, "alertclickcallback", popup.gAlertCookie);
       popup.close();
     }, name),
-  tick: async (label) => (await shown().waitForSelector(`::-p-xpath(//label[contains(normalize-space(.), "${label}")]//input)`, { visible: true })).click(),
+  tick: (label) => click(`//label[contains(normalize-space(.), "${label}")]//input`),
 };
 for await (const line of createInterface({ input: process.stdin })) {
   const [step, ...words] = line.split(" ");

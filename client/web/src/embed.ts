@@ -16,6 +16,7 @@ import { EmbedLanguage } from "./embed-language.ts";
 import { EmbedReplay } from "./embed-replay.ts";
 import { showSpotlight } from "./embed-spotlight.ts";
 import "./import-part.ts";
+import { guardTaps } from "./ui/shared/taps.ts";
 
 /**
  * How often an idle player polls the room's state. Idle players poll instead of keeping an event stream open, because a
@@ -237,6 +238,7 @@ async function complete(view: View | undefined): Promise<void> {
   describe();
 }
 
+guardTaps();
 render(card);
 
 /** WordPress blocks links in embeds, so its script (wp-embed.js) must be asked to open them. */

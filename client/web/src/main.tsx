@@ -8,7 +8,7 @@ import { loadAllText, markNames, speak, text, wanted } from "./text/text.ts";
 import { AppContext, prefetching, useApp, useLater, useStore } from "./ui/shared/hooks.ts";
 import { keepFocus } from "./ui/shared/focus.ts";
 import { FloatingNotes } from "./ui/shared/notes.tsx";
-import { ignoreSecondTaps } from "./ui/shared/second-tap.ts";
+import { guardTaps } from "./ui/shared/taps.ts";
 import { Room } from "./ui/room/room.tsx";
 import { surviveTranslation } from "./ui/shared/translation.ts";
 
@@ -90,7 +90,7 @@ async function begin(root: HTMLElement): Promise<void> {
   surviveTranslation();
   ownAudioSession();
   keepFocus();
-  ignoreSecondTaps();
+  guardTaps();
   markNames();
   await speak(wanted()).catch(() => speak("en"));
   if (location.pathname === "/") await Promise.all([loadLobby(), loadAllText()]); // a failure reloads the page, as for the main script

@@ -148,7 +148,7 @@ func (p *page) judges(name, note string) {
 	p.clickOn(`//section[@aria-label="Evidence"]//button[starts-with(normalize-space(.), "Play")]`)
 	p.until("has played the clip", `window.testPlayer !== undefined`, e2e.Patience)
 	p.until("has seen the player's controls", `testPlayer.width >= 200 && testPlayer.height >= 30`, e2e.Patience)
-	p.press("Ban " + name)
+	p.tapsTwice(p.press, "Ban "+name)
 	p.confirm("Ban and answer")
 	p.sees("No open reports")
 }

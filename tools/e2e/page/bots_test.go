@@ -96,7 +96,7 @@ func TestBotsAreMarked(t *testing.T) {
 	everyoneSees("a bot was banned", "Note taker")
 
 	visitor.open(mesh.URLs[1] + "/embed/" + room)
-	visitor.press("Listen")
+	visitor.tapsTwice(visitor.press, "Listen")
 	visitor.sees("Assistant (bot)")
 	visitor.sees("Bots that receive each voice separately: Note taker")
 	visitor.picture("bots-embed")

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/chromedp"
-
 	"rotunda/tools/e2e"
 )
 
@@ -25,16 +23,6 @@ func enters(t *testing.T, c *e2e.Caller, name, room string) *page {
 	p.show(smallPhone, "light")
 	p.open(c.URL + "/r/" + room + "?raw#token=" + c.Token)
 	return p
-}
-
-// tapsTwice clicks a control, and 300 ms later clicks the same point again.
-func (p *page) tapsTwice(name string) {
-	p.t.Helper()
-	p.press(name)
-	time.Sleep(time.Until(p.clicked.time.Add(300 * time.Millisecond)))
-	if err := chromedp.Do(p.ctx, chromedp.MouseClickXY(p.clicked.at.X*p.scale, p.clicked.at.Y*p.scale)); err != nil {
-		p.t.Fatal(err)
-	}
 }
 
 // A host's taps act on what the host saw, and wrong input is named beside its field.
@@ -63,7 +51,7 @@ func TestPageHostsControls(t *testing.T) {
 	host.seesHands(3)
 	host.doesNotSee("Estimated wait")
 	host.picture("queue")
-	host.tapsTwice("Decline Bob")
+	host.tapsTwice(host.press, "Decline Bob")
 	host.press("Cyd")
 	host.pressInDialog("Cyd")
 	host.seesHands(1)
@@ -105,7 +93,25 @@ func TestPageHostsControls(t *testing.T) {
 	host.sees("Speaker 5")
 	host.picture("stage-10")
 
+	host.press("Start a poll")
+	host.fill("Question", "Which sea?")
+	host.fill("Option 1", "North")
+	host.fill("Option 2", "Baltic")
+	host.tapsTwice(host.pressInDialog, "Start a poll")
+	host.tapsTwice(host.press, "Close poll")
+	host.sees("Final result")
+	host.tapsTwice(host.press, "More")
+	host.tapsTwice(host.pressInDialog, "End room")
+	host.pressInDialog("Cancel")
+
 	host.speaksUp()
+	host.tapsTwice(host.clickOn, `//button[@title="Mute"]`)
+	host.press("Unmute")
+	host.sees("You are live")
+	host.tapAgain(0) // muting never waits
+	host.sees("You are muted")
+	host.press("Unmute")
+	host.sees("You are live")
 	host.run(`(history.back(), true)`)
 	host.sees("Turn off your microphone?")
 	host.picture("back-while-live")
@@ -125,7 +131,7 @@ func TestPageFollowsTheRoom(t *testing.T) {
 	ada.Follow(room)
 	p := enters(t, bob, "Bob", room)
 	p.press("Start listening")
-	p.press("Ask to speak")
+	p.tapsTwice(p.press, "Ask to speak")
 	p.sees("You are next")
 	p.press("Leave")
 	e2e.Until(t, "leaving has lowered the hand", func() bool {

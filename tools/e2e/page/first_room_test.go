@@ -43,6 +43,7 @@ func TestPageNewHostIsHeardAfterFiveTaps(t *testing.T) {
 	ada.until("has copied the room's link", `window.testCopied === "`+link+`"`, e2e.Patience)
 
 	bob.first(`Object.defineProperty(navigator, "userAgent", {value: navigator.userAgent + " Instagram 330.0"})`)
+	bob.realTaps = true
 	bob.open(link)
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")

@@ -31,6 +31,7 @@ type page struct {
 		at   point
 		time time.Time
 	} // the last click
+	realTaps bool // clicks wait in real time until the page accepts them
 
 	scale  float64    // at which the page is painted
 	errors *e2e.Lines // of the console: what the page asked for and did not get, and what it complained of

@@ -3,9 +3,9 @@ package page
 import (
 	"context"
 	"fmt"
-	"math"
 	"time"
 
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 
 	"rotunda/tools/e2e"
@@ -22,7 +22,7 @@ const findByXPath = `document.evaluate(%q, document, null, XPathResult.FIRST_ORD
 
 // watchClick is a page script that records whether the next click lands on the control that matches an XPath. A browser
 // drops the click if the control is re-rendered between mousedown and mouseup. A click that lands elsewhere is cancelled,
-// so that it does not activate another control. The script returns whether the mouse is over the control.
+// so that it does not activate another control. A click that the page ignores has not landed. The script returns whether the mouse is over the control.
 const watchClick = `(path => {
 	const control = () => document.evaluate(path, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue;
 	const wanted = control();
@@ -31,7 +31,7 @@ const watchClick = `(path => {
 	window.testWatch?.abort();
 	window.testWatch = new AbortController();
 	addEventListener("click", (e) => {
-		window.testLanded = [wanted, control()].some((c) => c?.contains(e.target));
+		window.testLanded = !e.defaultPrevented && [wanted, control()].some((c) => c?.contains(e.target));
 		if (window.testLanded) return;
 		e.preventDefault();
 		e.stopImmediatePropagation();
@@ -45,8 +45,53 @@ const reveal = `(e => {
 	return e?.getClientRects().length > 0 && (e.scrollIntoViewIfNeeded(), true);
 })`
 
-// The time and distance within which the page ignores a second tap on another control.
-const secondTap, secondTapPx = 600 * time.Millisecond, 30
+// settleTime is how long a control must be unchanged before the page accepts a tap on it.
+const settleTime = 500 * time.Millisecond
+
+// clickAt clicks a point with an event of the given time. The page compares that time with the control's last change.
+func (p *page) clickAt(at point, when time.Time) {
+	p.t.Helper()
+	dated := func(event *input.DispatchMouseEventParams) {
+		event.Timestamp = input.TimeSinceEpoch(float64(when.UnixMicro()) / 1e6)
+	}
+	if err := chromedp.Do(p.ctx, chromedp.MouseClickXY(at.X*p.scale, at.Y*p.scale, dated)); err != nil {
+		p.t.Fatalf("%s: click at %+v: %v", p.who, at, err)
+	}
+}
+
+// afterLooking returns the time for the click of a user who has looked at the screen for long enough. That time is in the future,
+// so that tests do not wait. With realTaps, it waits and returns the present.
+func (p *page) afterLooking() time.Time {
+	if !p.realTaps {
+		return time.Now().Add(e2e.Patience)
+	}
+	time.Sleep(settleTime)
+	return time.Now()
+}
+
+// tapAgain clicks the point of the last click once more, like the second half of a double tap. The event's time is the given
+// gap after the first click was sent, even if a busy machine delivers it later.
+func (p *page) tapAgain(gap time.Duration) {
+	p.t.Helper()
+	when := p.clicked.time.Add(gap)
+	time.Sleep(time.Until(when))
+	p.clickAt(p.clicked.at, when)
+}
+
+// tapsTwice presses a control with a double tap, by press, pressInDialog or clickOn, and checks that the second tap reaches no control.
+func (p *page) tapsTwice(press func(string), name string) {
+	p.t.Helper()
+	defer func(was bool) { p.realTaps = was }(p.realTaps)
+	p.realTaps = true // otherwise, the control could still be too new for the second tap
+	press(name)
+	p.run(`(window.testHit = "", document.addEventListener("click", (e) => {
+		window.testHit = e.target.closest("button, a, summary, label, dialog")?.textContent ?? "";
+	}, {capture: true, once: true}), true)`)
+	p.tapAgain(300 * time.Millisecond)
+	if hit, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](`window.testHit`)); err != nil || hit != "" {
+		p.t.Errorf("%s: the second tap on %q reached %q (%v)", p.who, name, hit, err)
+	}
+}
 
 // click clicks the control that matches an XPath with the mouse. If the page moves or re-renders the control just
 // before the click, click retries, as a user would.
@@ -57,24 +102,19 @@ func (p *page) click(xpath, name string) {
 	for began := time.Now(); time.Since(began) < e2e.Patience; {
 		p.until(fmt.Sprintf("can press %q", name), reveal+`(`+found+`)`, e2e.Patience)
 		at = p.stablePosition(found)
-		if math.Hypot(at.X-p.clicked.at.X, at.Y-p.clicked.at.Y) < 2*secondTapPx {
-			time.Sleep(time.Until(p.clicked.time.Add(secondTap))) // the page would take this click for a repetition of the last one
-		}
-		x, y := at.X*p.scale, at.Y*p.scale
-		if err := chromedp.Do(p.ctx, chromedp.MouseEvent(chromedp.MouseMoved, x, y)); err != nil {
+		when := p.afterLooking()
+		if err := chromedp.Do(p.ctx, chromedp.MouseEvent(chromedp.MouseMoved, at.X*p.scale, at.Y*p.scale)); err != nil {
 			p.t.Fatalf("%s: move the mouse to %q: %v", p.who, name, err)
 		}
 		if over, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](fmt.Sprintf(watchClick, xpath))); err != nil || !over {
 			continue // a click elsewhere could hit another control
 		}
-		if err := chromedp.Do(p.ctx, chromedp.MouseClickXY(x, y)); err != nil {
-			p.t.Fatalf("%s: press %q: %v", p.who, name, err)
-		}
 		p.clicked.at, p.clicked.time = at, time.Now()
+		p.clickAt(at, when)
 		if landed, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`window.testLanded !== false`)); err != nil || landed { // a link may have left the page
 			return
 		}
-		p.t.Logf("%s missed %q because it moved; retrying", p.who, name)
+		p.t.Logf("%s missed %q because it moved or changed; retrying", p.who, name)
 	}
 	p.t.Fatalf("%s: could not press %q within %v; it is at %+v", p.who, name, e2e.Patience, at)
 }

@@ -92,7 +92,15 @@ func (w *webKit) use(xpath, command, text string) {
 		if w.call("POST", "/element", map[string]string{"using": "xpath", "value": xpath}, &element) != nil {
 			return false
 		}
-		return w.call("POST", "/element/"+element["element-6066-11e4-a52e-4f735466cecf"]+"/"+command, map[string]string{"text": text}, nil) == nil
+		const watch = `(window.testIgnored = false, addEventListener("click", (e) => window.testIgnored = e.defaultPrevented, {capture: true, once: true}))`
+		var ignored bool
+		if w.eval(watch, nil) != nil {
+			return false
+		}
+		if w.call("POST", "/element/"+element["element-6066-11e4-a52e-4f735466cecf"]+"/"+command, map[string]string{"text": text}, nil) != nil {
+			return false
+		}
+		return w.eval(`window.testIgnored === true`, &ignored) != nil || !ignored // the page ignores a click on a control that has just appeared
 	})
 }
 

@@ -110,7 +110,7 @@ func TestPageModes(t *testing.T) {
 	bob.look("mode-rotation")
 	ada.screen("mode-rotation-host")
 	bob.sees("Your microphone turns on when your turn begins.")
-	ada.press("Next turn")
+	ada.tapsTwice(ada.press, "Next turn")
 	bob.sees("Your turn:")
 	ada.sees("Bob has")
 	ada.hears(bobsVoice, true) // without a tap of Bob's

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/chromedp"
-
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/tools/e2e"
@@ -259,10 +257,8 @@ func (m mobile) tapSeekBar(fraction float64) {
 	const bar = `document.querySelector(".timeline-seek")`
 	m.run(`(` + bar + `.scrollIntoViewIfNeeded(), true)`)
 	at := m.stablePosition(bar)
-	x := at.X + (fraction-.5)*evalNumber(m.page, bar+`.clientWidth`)
-	if err := chromedp.Do(m.ctx, chromedp.MouseClickXY(x*m.scale, at.Y*m.scale)); err != nil {
-		m.t.Fatalf("%s: tap the seek bar: %v", m.who, err)
-	}
+	at.X += (fraction - .5) * evalNumber(m.page, bar+`.clientWidth`)
+	m.clickAt(at, m.afterLooking())
 	m.until("has moved to the tap", fmt.Sprintf(`(a => Math.abs(a.currentTime / a.duration - %f) < .05)(%s)`, fraction, replayAudio), e2e.Patience)
 }
 

@@ -306,12 +306,14 @@ func (p *page) dragByTouch(element string, pixels float64) {
 	p.painted()
 	x := evalNumber(p, `(r => r.x + r.width / 2)(`+element+`.getBoundingClientRect())`)
 	y := evalNumber(p, `(r => r.y + r.height / 2)(`+element+`.getBoundingClientRect())`)
+	when := input.TimeSinceEpoch(p.afterLooking().Unix())
 	for _, event := range []input.DispatchTouchEventParams{
 		{Type: "touchStart", TouchPoints: []*input.TouchPoint{{X: x, Y: y}}},
 		{Type: "touchMove", TouchPoints: []*input.TouchPoint{{X: x + pixels/2, Y: y}}},
 		{Type: "touchMove", TouchPoints: []*input.TouchPoint{{X: x + pixels, Y: y}}},
 		{Type: "touchEnd", TouchPoints: []*input.TouchPoint{}},
 	} {
+		event.Timestamp = when
 		err := chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 			_, err := chromedp.Call(ctx, input.DispatchTouchEvent, event)
 			return err

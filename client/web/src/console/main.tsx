@@ -5,6 +5,7 @@ import { SessionContext, useSessionState } from "./hooks.ts";
 import { ConsoleSession } from "./session.ts";
 import { Shell } from "./shell.tsx";
 import { SignIn } from "./sign-in.tsx";
+import { guardTaps } from "../ui/shared/taps.ts";
 import { surviveTranslation } from "../ui/shared/translation.ts";
 
 function Console(): JSX.Element {
@@ -15,6 +16,7 @@ function Console(): JSX.Element {
 const session = new ConsoleSession();
 session.start();
 surviveTranslation();
+guardTaps();
 const root = document.getElementById("app");
 if (root)
   render(

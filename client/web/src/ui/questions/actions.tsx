@@ -44,21 +44,14 @@ interface ActionProps {
 }
 
 /** Action is a small button that runs a command. */
-export function Action(props: ActionProps & { confirms?: boolean }): JSX.Element {
+export function Action(props: ActionProps): JSX.Element {
   const app = useApp();
   const [busy, run] = useAction();
   const act = async () => {
     if (!busy && (await run(props.work)) && props.done) app.note(props.done);
   };
   return (
-    <button
-      type="button"
-      class={props.main ? "plain main" : "link"}
-      aria-busy={busy}
-      aria-describedby={props.about}
-      data-confirms={props.confirms || undefined}
-      onClick={() => void act()}
-    >
+    <button type="button" class={props.main ? "plain main" : "link"} aria-busy={busy} aria-describedby={props.about} onClick={() => void act()}>
       {props.label}
     </button>
   );
@@ -67,7 +60,7 @@ export function Action(props: ActionProps & { confirms?: boolean }): JSX.Element
 /** RemoveAction asks for a second press before it runs work. */
 export function RemoveAction({ work, ...props }: Omit<ActionProps, "label">): JSX.Element {
   const [sure, setSure] = useState(false);
-  return <Action {...props} confirms={sure} label={sure ? text.questions.removeSure : text.questions.remove} work={sure ? work : async () => setSure(true)} />;
+  return <Action {...props} label={sure ? text.questions.removeSure : text.questions.remove} work={sure ? work : async () => setSure(true)} />;
 }
 
 /** Actions shows a question's main action, and the others on request. */

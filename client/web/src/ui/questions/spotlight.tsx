@@ -14,8 +14,8 @@ export function Spotlight({ session, view }: { session: Session; view: View }): 
   const question = view.questions?.current;
   return (
     <div class="spotlight">
-      {question && <Current session={session} question={question} />}
-      {view.poll && <CurrentPoll key={view.poll.id} session={session} poll={view.poll} />}
+      {question && <Current key={question.id} session={session} question={question} />}
+      {view.poll && <CurrentPoll key={`poll ${view.poll.id}`} session={session} poll={view.poll} />}
     </div>
   );
 }

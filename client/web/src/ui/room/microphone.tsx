@@ -107,6 +107,7 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
         label={label}
         state={status}
         disabled={(state.muting && muted && !push) || (state.microphone === "off" ? undecided || silenced : !usable)}
+        data-instant={!muted}
         onClick={press}
         onPointerDown={() => hold(true)}
         onPointerUp={() => hold(false)}

@@ -228,7 +228,7 @@ function Promotion({ session, person, role, close }: { session: Session; person:
         <button type="button" class="plain" onClick={close}>
           {text.room.keep}
         </button>
-        <button type="button" class="primary" data-confirms disabled={busy} onClick={promote}>
+        <button type="button" class="primary" disabled={busy} onClick={promote}>
           {label({ name: person.name })}
         </button>
       </Footer>

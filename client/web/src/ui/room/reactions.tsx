@@ -18,7 +18,14 @@ export function Reactions({ session }: { session: Session }): JSX.Element {
   return (
     <div class="reactions" role="group" aria-label={text.reactions.title}>
       {emojis.map((emoji) => (
-        <button key={emoji} type="button" class="round quiet emoji" aria-label={emojiName(emoji)} onClick={() => void app.attempt(() => session.api.react(emoji))}>
+        <button
+          key={emoji}
+          type="button"
+          class="round quiet emoji"
+          aria-label={emojiName(emoji)}
+          data-instant="true"
+          onClick={() => void app.attempt(() => session.api.react(emoji))}
+        >
           {emoji}
         </button>
       ))}

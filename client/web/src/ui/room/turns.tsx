@@ -24,7 +24,7 @@ export function Turn({ session, view }: { session: Session; view: View }): JSX.E
     <section class={rotation.warned ? "turn timed ending" : "turn timed"} aria-label={text.turns.title}>
       <p role="timer">{words}</p>
       {moderates(session.role) && rotation.user !== "" && (
-        <div class="actions start">
+        <div key={rotation.user} class="actions start">
           <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.nextTurn())}>
             {text.turns.next}
           </button>

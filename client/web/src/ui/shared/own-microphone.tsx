@@ -13,7 +13,7 @@ export function OwnMicrophone(): JSX.Element | null {
   if (state === "") return null;
   const label = open ? text.room.muteSelf : text.room.unmuteSelf;
   return (
-    <button type="button" class={`own-microphone mic-button ${open ? "open" : "shut"}`} disabled={!toggle} onClick={() => toggle?.()}>
+    <button type="button" class={`own-microphone mic-button ${open ? "open" : "shut"}`} disabled={!toggle} data-instant={open} onClick={() => toggle?.()}>
       {open ? <Mic /> : <MicOff />}
       <span>{state}</span>
       {toggle && <strong>{label}</strong>}
