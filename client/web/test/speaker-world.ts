@@ -55,7 +55,7 @@ export class World {
   /** What the page said while each frame was spoken. */
   readonly said = new Map<number, { status: string; warning: string }>();
   readonly uploads: Array<{ at: number; spoken: number }> = [];
-  readonly room = { muted: true, consents: true, bot: false };
+  readonly room = { muted: true, consents: true, bot: false, stage: "on" as "on" | "queued" | "off", turns: false };
   played: PlayedAudio | undefined;
   file = { audible: false };
   online = true;
@@ -129,9 +129,11 @@ export class World {
 
   /** change changes the room at the node. */
   change(change: Partial<World["room"]>): void {
-    const { muted, consents, bot } = Object.assign(this.room, change);
-    const participants = { bob: { name: "Bob", role: "cohost", muted, live: true, ssrc: 1, bot } };
-    const view = { id: "r1", seq: ++this.#seq, state: "live", participants, recording: { on: true, agreed: consents ? ["bob"] : [] } };
+    const { muted, consents, bot, stage, turns } = Object.assign(this.room, change);
+    const participants = stage === "on" ? { bob: { name: "Bob", role: "cohost", muted, live: true, ssrc: 1, bot } } : {};
+    const requests = stage === "queued" ? { bob: { name: "Bob", order: 1 } } : {};
+    const rotation = turns ? { user: stage === "on" ? "bob" : "ada" } : undefined;
+    const view = { id: "r1", seq: ++this.#seq, state: "live", participants, requests, rotation, recording: { on: true, agreed: consents ? ["bob"] : [] } };
     if (this.online) this.#feed?.enqueue(Buffer.from(`event: snapshot\ndata: ${JSON.stringify(view)}\n\n`));
   }
 

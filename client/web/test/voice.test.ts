@@ -1,8 +1,10 @@
 // What the page says about the microphone is what happens to the user's voice, live and in the recording.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { BackgroundRoom } from "../src/client/room/background.ts";
 import { voiceOf } from "../src/client/room/session-state.ts";
 import { speak, text } from "../src/text/text.ts";
+import { guardMicrophone, showsMuteButton } from "../src/ui/room/microphone-guard.ts";
 import { World } from "./speaker-world.ts";
 
 async function onAir(options?: ConstructorParameters<typeof World>[0]): Promise<World> {
@@ -269,6 +271,42 @@ test("a speaker returns on air after a brief interruption, and stays muted after
     world.device("unmute");
     await world.pass(2_000);
     assert.deepEqual([ms, world.open, world.room.muted], [ms, open, !open]);
+    world.session.close();
+  }
+});
+
+test("the page releases a microphone that sends without a mute button, but not when one button replaces another", async () => {
+  const world = await onAir();
+  guardMicrophone(world.session);
+  showsMuteButton(world.session)();
+  const remove = showsMuteButton(world.session);
+  await world.pass(1_000);
+  assert.equal(world.open, true);
+  remove();
+  await Promise.resolve();
+  assert.deepEqual([world.open, world.session.shown.value.microphone], [false, "off"]);
+
+  await Promise.all([world.session.openMicrophone(), world.pass(2_000)]);
+  assert.equal(world.session.shown.value.microphone, "on");
+  world.check = () => assert.equal(world.open, false);
+  void world.session.setMuted(false);
+  await world.pass(2_000);
+  assert.equal(world.session.shown.value.microphone, "off");
+});
+
+test("a turn opens the microphone in the room, but not after the user has gone to the lobby", async () => {
+  for (const leaves of [false, true]) {
+    const world = new World();
+    world.change({ stage: "queued", turns: true });
+    await world.pass(400);
+    const leave = new BackgroundRoom(() => undefined).show("r1", world.session, () => undefined);
+    await world.session.ask("", { unmuteAtTurn: true });
+    if (leaves) leave();
+    world.change({});
+    await world.pass(1_000);
+    world.change({ stage: "on" });
+    await world.pass(2_000);
+    assert.deepEqual([world.open, world.session.shown.value.microphone, world.errors], [!leaves, leaves ? "off" : "on", []]);
     world.session.close();
   }
 });

@@ -347,7 +347,9 @@ export class Session implements SessionContext {
     return this.#publisher.open();
   }
 
+  /** closeMicrophone releases the microphone, and keeps a later turn from opening it. */
   closeMicrophone(): void {
+    this.#publisher.cancelTurn();
     this.#publisher.close();
   }
 

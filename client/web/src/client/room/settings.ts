@@ -8,6 +8,7 @@ export interface Settings {
   device: string; // deviceId of the microphone; "" is the browser's choice
   speaker: string; // deviceId of the loudspeaker; "" likewise
   push: boolean; // open only while a key or the button is held
+  muteKey: boolean; // the M key mutes and unmutes
   music: boolean; // as it sounds: no filters, in stereo
   saveData: boolean; // receive the room at a low bitrate
   catchUp: boolean; // after a gap, continue where the audio stopped
@@ -19,6 +20,7 @@ export const usual: Settings = {
   device: "",
   speaker: "",
   push: false,
+  muteKey: true,
   music: false,
   saveData: false,
   catchUp: true,
@@ -55,6 +57,7 @@ function read(): Settings {
       device: typeof value?.device === "string" ? value.device : "",
       speaker: typeof value?.speaker === "string" ? value.speaker : "",
       push: value?.push === true,
+      muteKey: value?.muteKey !== false,
       music: value?.music === true,
       saveData: value?.saveData === true,
       catchUp: value?.catchUp !== false,

@@ -588,7 +588,7 @@ export default {
     musicLead: "Original sound in stereo, without filters.",
     gone: "Your microphone was disconnected. You are muted.",
     usualInstead: "Your microphone was not found. The default device is used instead.",
-    keys: "Keyboard shortcuts: M to mute or unmute, Space for push to talk.",
+    muteKey: "Mute and unmute with the M key",
     done: "Done",
     denied: "Microphone access is blocked. Allow it in your browser's site settings and try again.",
     none: "No microphone was found.",
@@ -640,6 +640,7 @@ export default {
     back: "Reconnected.",
     left: "You have left the room.",
     micOn: "Your microphone is connected and muted.",
+    micOff: "Your microphone is off.",
   },
 
   news: {

@@ -8,8 +8,7 @@ import { voiceOf } from "../../client/room/session-state.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/backstage.css";
 import { text } from "../../text/text.ts";
-import { ActionButton } from "../shared/action-button.tsx";
-import { Invitation, Join } from "./dock.tsx";
+import { Invitation, Join, Resume } from "./dock.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Door, Mic, Play } from "../shared/icons.tsx";
 import type { Sheet } from "./sheets.ts";
@@ -57,7 +56,7 @@ export function ScheduledDock({ session, view, open }: Props): JSX.Element {
 /** Backstage holds the controls of a user who is backstage. When the backstage ends, it tells the user who can hear them. */
 function Backstage({ session, view, open }: Props): JSX.Element {
   const app = useApp();
-  const { blocked } = useStore(session.shown);
+  const { blocked, microphone } = useStore(session.shown);
   useEffect(
     () => () => {
       const { view: next, joined } = session.shown.value;
@@ -88,12 +87,13 @@ function Backstage({ session, view, open }: Props): JSX.Element {
           </button>
         </div>
       </div>
+      {blocked && microphone === "on" && (
+        <div class="dock-row">
+          <Resume session={session} />
+        </div>
+      )}
       <div class="dock-row">
-        {blocked ? (
-          <ActionButton icon={<Play />} label={text.room.tap} onClick={() => session.unlock()} />
-        ) : (
-          <MicrophoneButton session={session} view={view} open={open} />
-        )}
+        {blocked && microphone !== "on" ? <Resume session={session} /> : <MicrophoneButton session={session} view={view} open={open} />}
         <Leave session={session} />
       </div>
     </>

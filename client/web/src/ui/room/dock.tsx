@@ -41,12 +41,14 @@ export function Dock({ session, view, open }: { session: Session; view: View; op
 /** Inside is the bar of somebody who hears the room: what they can do next, and then what is always in the same place. */
 function Inside({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
   const app = useApp();
-  const { blocked, unmutesAtTurn } = useStore(session.shown);
+  const { blocked, unmutesAtTurn, microphone } = useStore(session.shown);
   const [reacting, setReacting] = useState(false);
   const inviter = session.me === undefined ? undefined : view.invitations[session.me]?.by;
   const waiting = place(view, session.me);
   const reacts = mayReact(view, session.role);
   const leave = () => (session.role === "host" ? open({ is: "leave" }) : leaveRoom(app, session));
+  const prompt = blocked ? <Resume session={session} /> : inviter !== undefined && <Invitation session={session} open={open} />;
+  const speaks = microphone === "on"; // a prompt must not replace the mute button
   return (
     <>
       <div class="dock-words">
@@ -65,11 +67,10 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
         {view.rotation && inviter === undefined && waiting === 0 && !onStage(session.role) && mayAsk(view, session.me) && <p class="soft">{text.turns.opens}</p>}
       </div>
       {reacting && reacts && <Reactions session={session} />}
+      {prompt && speaks && <div class="dock-row">{prompt}</div>}
       <div class="dock-row">
-        {blocked ? (
-          <ActionButton icon={<Play />} label={text.room.tap} onClick={() => session.unlock()} />
-        ) : inviter !== undefined ? (
-          <Invitation session={session} open={open} />
+        {prompt && !speaks ? (
+          prompt
         ) : onStage(session.role) ? (
           <MicrophoneButton session={session} view={view} open={open} />
         ) : waiting > 0 ? (
@@ -88,6 +89,11 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
       </div>
     </>
   );
+}
+
+/** Resume starts playback that the browser or the system has paused. */
+export function Resume({ session }: { session: Session }): JSX.Element {
+  return <ActionButton icon={<Play />} label={text.room.tap} onClick={() => session.unlock()} />;
 }
 
 /** Missed loads the controls for missed audio in advance, because they cannot load during an outage. */

@@ -10,6 +10,7 @@ import { Mic, MicOff, Waveform } from "../shared/icons.tsx";
 import { ownMicrophone } from "../shared/own-microphone.tsx";
 import { useUndecided } from "./consent.ts";
 import { ifAbleToSpeak } from "./may-speak.ts";
+import { showsMuteButton } from "./microphone-guard.ts";
 import type { Sheet } from "./sheets.ts";
 import { useUnheard } from "./unheard.ts";
 import { isOpen } from "../../client/core/voice.ts";
@@ -26,6 +27,7 @@ export const microphoneNotice = new Store(noNotice);
 export function MicrophoneButton({ session, view, open: openSheet }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
   const app = useApp();
   const state = useStore(session.shown);
+  useLayoutEffect(() => showsMuteButton(session), [session]);
   const push = session.pushToTalk;
   const voice = voiceOf(session);
   const muted = !isOpen(voice);
@@ -70,9 +72,10 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
   const hold = (held: boolean) => {
     if ((usable || !held) && push && held !== session.shown.value.held) void app.attempt(() => session.hold(held));
   };
-  useKeys(usable || state.held, push ? hold : undefined, press);
+  useKeys(usable || state.held, push ? hold : undefined, state.settings.muteKey ? press : undefined);
   const words = voiceWords(voice, !!view.backstage);
   const status = starting ? "" : words.status;
+  useAnnouncedVoice(status, !muted, !!words.warning);
   if (failing) words.warning = state.voiceRefused ? text.mic.refused : text.mic.unreachable;
   useEffect(() => {
     if (!words.warning) return undefined;
@@ -122,6 +125,22 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
   );
 }
 
+/**
+ * useAnnouncedVoice announces each change of the microphone's status, which the user may have made with a key or not at all. The
+ * first connection and warnings have their own announcements.
+ */
+function useAnnouncedVoice(status: string, open: boolean, warns: boolean): void {
+  const app = useApp();
+  const before = useRef({ status, words: "" });
+  useEffect(() => {
+    if (status === before.current.status) return;
+    const words = warns || (before.current.status === "" && !open) ? "" : status || text.announce.micOff;
+    if (before.current.words) app.unsay(before.current.words);
+    if (words) app.say(words);
+    before.current = { status, words };
+  }, [status]);
+}
+
 /** useSilenced reports whether a moderator keeps the user muted, and announces when that begins and ends. */
 function useSilenced(session: Session, view: View): boolean {
   const app = useApp();
@@ -146,7 +165,7 @@ const isM = ({ key, code }: KeyboardEvent): boolean => key.toLowerCase() === "m"
  * useKeys handles the keys of a connected microphone. M mutes and unmutes, except in a text field. The space bar is held to talk,
  * unless the focused element uses it.
  */
-function useKeys(on: boolean, hold: ((held: boolean) => void) | undefined, toggle: () => void): void {
+function useKeys(on: boolean, hold: ((held: boolean) => void) | undefined, toggle: (() => void) | undefined): void {
   const latest = useRef({ hold, toggle });
   latest.current = { hold, toggle };
   useLayoutEffect(() => {
@@ -163,7 +182,7 @@ function useKeys(on: boolean, hold: ((held: boolean) => void) | undefined, toggl
       if (event.code === "Space" && hold) {
         event.preventDefault(); // the page would scroll, or the button be pressed
         hold(true);
-      } else if (isM(event) && !hold) toggle();
+      } else if (isM(event) && !hold) toggle?.();
     };
     const up = (event: KeyboardEvent) => {
       if (event.code !== "Space" || !latest.current.hold) return;

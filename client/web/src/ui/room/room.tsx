@@ -23,6 +23,7 @@ import { HostLink, useHostPage } from "../shared/host-link.tsx";
 import { Back, More, Pencil, Share } from "../shared/icons.tsx";
 import { lastingRole } from "../shared/ownership.ts";
 import type { Sheets } from "./menu.tsx";
+import { guardMicrophone } from "./microphone-guard.ts";
 import type { Chosen, Sheet, StatusProps } from "./sheets.ts";
 import { Pins } from "./pins.tsx";
 import { Stage } from "./stage.tsx";
@@ -56,7 +57,7 @@ export function Room({ room }: { room: string }): JSX.Element {
     if (beside) setColumn(sheet !== null || !column);
     setSheet(beside ? null : next);
   };
-  const session = useMemo(() => app.background.of(room) ?? app.enter(room), [room]);
+  const session = useMemo(() => app.background.of(room) ?? guardMicrophone(app.enter(room)), [room]);
   const told = useRef(new Map<string, string>());
   useEffect(
     () =>

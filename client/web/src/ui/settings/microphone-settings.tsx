@@ -38,7 +38,7 @@ export function MicrophoneSettings({ session, test, close }: { session: Session;
         <SoundCheck session={session} start={test} />
         {!settings.music && <NoiseField settings={settings} change={change} />}
         {choosesOutput() && <DeviceChoice session={session} of="speaker" />}
-        {onStage(session.role) && <PushToTalk session={session} change={(push) => change({ ...settings, push })} />}
+        {onStage(session.role) && <Keys session={session} settings={settings} change={change} />}
         <MoreOptions>
           {" "}
           <CheckField
@@ -79,7 +79,8 @@ function NoiseField({ settings, change }: { settings: Settings; change: (setting
   );
 }
 
-function PushToTalk({ session, change }: { session: Session; change: (on: boolean) => void }): JSX.Element {
+/** Keys has the switches for push to talk and for the M key, which push to talk replaces. */
+function Keys({ session, settings, change }: { session: Session; settings: Settings; change: (settings: Settings) => void }): JSX.Element {
   return (
     <>
       <CheckField
@@ -88,9 +89,11 @@ function PushToTalk({ session, change }: { session: Session; change: (on: boolea
         lead={text.mic.pushLead}
         checked={session.pushToTalk}
         disabled={interprets(session.shown.value.view, session.me) !== ""}
-        change={change}
+        change={(push) => change({ ...settings, push })}
       />
-      <p class="soft fine">{text.mic.keys}</p>
+      {!session.pushToTalk && (
+        <CheckField kind="switch" label={text.mic.muteKey} checked={settings.muteKey} change={(muteKey) => change({ ...settings, muteKey })} />
+      )}
     </>
   );
 }
