@@ -428,6 +428,7 @@ export class App {
 
   /** say gives a sentence to the one polite live region. */
   say(words: string): void {
+    if (this.state.value.announcement === words) this.state.set({ announcement: "" }); // only a change is read out
     this.#unsaid = [...this.#unsaid.filter((each) => each !== words), words].slice(-announceMax);
     this.#saying ??= setTimeout(() => {
       this.#saying = undefined;

@@ -6,6 +6,7 @@ import { ownAudioSession } from "./client/media/call-mode.ts";
 import "./import-part.ts";
 import { loadAllText, markNames, speak, text, wanted } from "./text/text.ts";
 import { AppContext, prefetching, useApp, useLater, useStore } from "./ui/shared/hooks.ts";
+import { guardComposition } from "./ui/shared/composition.ts";
 import { keepFocus } from "./ui/shared/focus.ts";
 import { FloatingNotes } from "./ui/shared/notes.tsx";
 import { guardTaps } from "./ui/shared/taps.ts";
@@ -91,6 +92,7 @@ async function begin(root: HTMLElement): Promise<void> {
   ownAudioSession();
   keepFocus();
   guardTaps();
+  guardComposition();
   markNames();
   await speak(wanted()).catch(() => speak("en"));
   if (location.pathname === "/") await Promise.all([loadLobby(), loadAllText()]); // a failure reloads the page, as for the main script

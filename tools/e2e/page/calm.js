@@ -47,6 +47,12 @@
     return false;
   }
 
+  /** unreadable lists the texts that are clipped, and the words that are broken. */
+  window.unreadable = () => {
+    const labels = shown(":not(select, option, textarea)").filter((e) => e.childElementCount === 0 && e.textContent.trim() !== "");
+    return [...labels.filter(isClipped).map((e) => `${nameOf(e)} is clipped`), ...brokenWords()];
+  };
+
   /** hiddenButtons lists the buttons of a dialog's footer that are not on the screen. */
   window.hiddenButtons = () => shown(".sheet-foot :is(button, a), .own-microphone").filter((e) => !uncovered(e)).map((e) => `${nameOf(e)} is off the screen`);
 
@@ -67,8 +73,7 @@
     scrollTo(0, 0);
     // Until the browser draws a card, it has only an estimated height, which its controls can exceed.
     for (const card of document.querySelectorAll(".rooms > li")) card.style.contentVisibility = "visible";
-    const labels = shown(":not(select, option, textarea)").filter((e) => e.childElementCount === 0 && e.textContent.trim() !== "");
-    const problems = [...overlaps(), ...labels.filter(isClipped).map((e) => `${nameOf(e)} is clipped`)];
+    const problems = [...overlaps(), ...unreadable()];
     if (shown(".notices > *, .note").length > 1) problems.push("several notices are displayed");
     if (dialog()) {
       problems.push(...shown(":scope > .sheet-body :is(.primary, .danger)").map((e) => `${nameOf(e)} is not in the footer`));

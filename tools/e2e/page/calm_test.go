@@ -260,7 +260,7 @@ func (c *calmTour) closeAll() {
 	c.until("has closed all dialogs", `([...document.querySelectorAll(".sheet-close")].at(-1)?.click(), !document.querySelector("dialog"))`, e2e.Patience)
 }
 
-// check checks the current screen once. A dialog's buttons must also fit with text at 200 %, upright and in landscape.
+// check checks the current screen once. With text at 200 %, it must be readable, and a dialog's buttons must fit upright and in landscape.
 func (c *calmTour) check(screen string) {
 	c.t.Helper()
 	name := c.kind + "-" + c.role + "-" + screen
@@ -284,15 +284,15 @@ func (c *calmTour) check(screen string) {
 			c.report(as, "findClutter()")
 			c.picture(as)
 		}
-		if evalNumber(c.page, `document.querySelectorAll(".sheet-foot button").length`) == 0 {
-			continue
-		}
 		c.run(`setFont({font: "Noto Sans", size: 200})`)
-		for _, s := range []size{{"landscape", 640, 360}, smallPhone} {
-			c.resize(s, c.scale)
-			c.report(name+", "+language+", 200 %, "+s.name, "hiddenButtons()")
+		c.report(name+", "+language+", 200 %", "unreadable()")
+		if evalNumber(c.page, `document.querySelectorAll(".sheet-foot button").length`) > 0 {
+			for _, s := range []size{{"landscape", 640, 360}, smallPhone} {
+				c.resize(s, c.scale)
+				c.report(name+", "+language+", 200 %, "+s.name, "hiddenButtons()")
+			}
+			c.report(name+", "+language+", 200 %", "hiddenWhileTyping()")
 		}
-		c.report(name+", "+language+", 200 %", "hiddenWhileTyping()")
 		c.run("resetFont()")
 	}
 }

@@ -39,12 +39,12 @@ func (p *page) checkConsole(name string) {
 		p.run(layoutScript)
 	}
 	// The console has one language, so a few combinations cover its three layouts and both font sizes.
-	for i, s := range []size{{"", 320, 568}, {"", 768, 1024}, {"", 1024, 768}} {
-		font := layoutFonts[i]
+	for i, s := range []size{{"", 320, 568}, {"", 768, 1024}, {"", 1024, 768}, smallPhone} {
+		font := layoutFonts[[]int{0, 1, 2, 1}[i]]
 		p.run(fmt.Sprintf("setFont({font: %q, size: %d})", font.font, font.percent))
 		p.resize(s, small)
 		problems, err := chromedp.Run(p.ctx, chromedp.Evaluate[[]string](fmt.Sprintf(
-			`findProblems(%d, %d).then((found) => found.concat(document.documentElement.scrollWidth > innerWidth ? ["the page scrolls sideways"] : []))`,
+			`findProblems(%d, %d).then((found) => found.concat(brokenWords(), document.documentElement.scrollWidth > innerWidth ? ["the page scrolls sideways"] : []))`,
 			s.width, s.height), chromedp.EvalAwaitPromise))
 		if err != nil || len(problems) > 0 {
 			p.t.Errorf("%s at %d × %d: %q (%v)", name, s.width, s.height, problems, err)

@@ -1,11 +1,16 @@
 package page
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"rotunda/tools/e2e"
 )
@@ -23,6 +28,26 @@ func enters(t *testing.T, c *e2e.Caller, name, room string) *page {
 	p.show(smallPhone, "light")
 	p.open(c.URL + "/r/" + room + "?raw#token=" + c.Token)
 	return p
+}
+
+// escapesInputMethod presses Escape as an input method reports it while it cancels a suggestion.
+func (p *page) escapesInputMethod() {
+	p.t.Helper()
+	err := chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		if _, err := chromedp.Call(ctx, input.ImeSetComposition, input.ImeSetCompositionParams{Text: "か", SelectionStart: 1, SelectionEnd: 1}); err != nil {
+			return err
+		}
+		escape := input.DispatchKeyEventParams{Type: "rawKeyDown", Key: "Escape", Code: "Escape", WindowsVirtualKeyCode: 27}
+		if _, err := chromedp.Call(ctx, input.DispatchKeyEvent, escape); err != nil {
+			return err
+		}
+		_, err := chromedp.Call(ctx, input.ImeSetComposition, input.ImeSetCompositionParams{})
+		return err
+	}))
+	if err != nil {
+		p.t.Fatalf("%s: press Escape in an input method: %v", p.who, err)
+	}
+	p.painted()
 }
 
 // A host's taps act on what the host saw, and wrong input is named beside its field.
@@ -70,8 +95,25 @@ func TestPageHostsControls(t *testing.T) {
 	host.holds(fieldError + ` === "This field cannot be blank."`)
 	host.picture("blank-title")
 	host.fill("Room title", "Storms")
+	host.escapesInputMethod()
+	host.run(sheetOpen)
+	host.key(kb.Escape)
+	host.holds(`!(` + sheetOpen + `)`)
+	ada.Call("PATCH", path, `{"description":"From another device."}`, http.StatusOK, nil)
+	host.sees("From another device.")
+	host.press("Tides")
+	host.holds(`(f => f?.title.value === "Storms" && f.description.value === "From another device.")(document.forms["edit-form"]?.elements)`)
+	e2e.NewCaller(t, node, "Fay").Call("POST", path+"/requests", `{}`, http.StatusOK, nil)
+	host.holds(`document.querySelector("dialog [aria-live]").textContent.includes("Fay")`) // the page's own live region is inert
 	host.pressInDialog("Save")
 	host.holds(`document.querySelector("h1").textContent === "Storms"`)
+	host.press("Decline Fay")
+	host.menu("Your profile")
+	host.fill("Your name", "Ada Lovelace")
+	host.closes()
+	host.menu("Your profile")
+	host.holds(`document.querySelector("dialog [name=name]")?.value === "Ada Lovelace"`)
+	host.closes()
 	host.menu("Pin a link")
 	host.fill("URL", "my blog")
 	host.pressInDialog("Pin a link")
@@ -141,7 +183,7 @@ func TestPageFollowsTheRoom(t *testing.T) {
 	})
 	p.press("Start listening")
 
-	ada.Call("POST", path+"/polls", `{"text":"Which sea?","options":["Baltic","Black","Coral","Irish","North","Red"],"live":true}`, http.StatusOK, nil)
+	ada.Call("POST", path+"/polls", `{"text":"Which sea?","options":["Baltic Sea near Gotland","Black","Coral","Irish","North Sea near Norway","Red"],"live":true}`, http.StatusOK, nil)
 	p.press("Coral")
 	p.sees("100%")
 	p.holds(`(e => e.scrollHeight <= e.clientHeight)(document.querySelector(".spotlight"))`)

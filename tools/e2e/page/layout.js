@@ -79,6 +79,25 @@
     return [...problems, ...(await coveredControls())];
   };
 
+  /** brokenWords lists the words that are split across lines. A link, or a word that is nearly as wide as the screen, may be split. */
+  window.brokenWords = () => {
+    const found = new Set(), range = new Range();
+    const texts = document.createTreeWalker([...document.querySelectorAll("dialog[open]")].at(-1) ?? document.body, NodeFilter.SHOW_TEXT);
+    for (let text; (text = texts.nextNode()); ) {
+      const parent = text.parentElement;
+      range.selectNodeContents(text);
+      if (range.getClientRects().length < 2 || text.data.includes("://") || parent.closest(".hidden, code")) continue;
+      for (const { 0: word, index } of text.data.matchAll(/[\p{L}\p{M}]{2,}/gu)) {
+        range.setStart(text, index);
+        range.setEnd(text, index + word.length);
+        const parts = [...range.getClientRects()].filter((r) => r.width > 0);
+        if (new Set(parts.map((r) => r.top)).size < 2 || parts.reduce((sum, r) => sum + r.width, 0) > 0.7 * innerWidth) continue;
+        found.add(`"${word}" is broken in ${parent.tagName.toLowerCase()} of .${parent.closest("[class]")?.className}`);
+      }
+    }
+    return [...found];
+  };
+
   /** resetFont undoes setFont. */
   window.resetFont = () => {
     sheet.replaceSync("");

@@ -86,7 +86,7 @@ func TestPageHostOnPhone(t *testing.T) {
 		ada.show(s, "light")
 		ada.run(`(scrollTo(0, 0), true)`)
 		ada.until("sees the first face", inView(".person .avatar", `document.querySelector(".dock").getBoundingClientRect().top`), e2e.Patience)
-		ada.run(`document.querySelector(".chips").offsetHeight <= 48`)
+		ada.run(`document.querySelector(".chips").offsetHeight <= 88`) // two rows
 	}
 	ada.run(`(name => { const word = new Range(), text = document.createTreeWalker(name, NodeFilter.SHOW_TEXT).nextNode(); word.setStart(text, text.data.indexOf("W")); word.setEnd(text, text.length);
 		return new Set([...word.getClientRects()].map((r) => r.top)).size === 1 })([...document.querySelectorAll(".person-name bdi")].at(-1))`)

@@ -137,11 +137,14 @@ func (l *layoutChecker) editsTranscript() {
 	l.t.Helper()
 	l.clickOn(`(//li/button[starts-with(@aria-label, "Edit the line")])[1]`)
 	l.fill("Text of the line", "Welcome to the sea.")
+	l.closes()
+	l.clickOn(`(//li/button[starts-with(@aria-label, "Edit the line")])[1]`) // the draft is still there
 	l.screen("transcript-edit")
 	l.press("Save line")
 	l.until("shows the correction", transcriptTexts+`.startsWith("Welcome to the sea.|") && !document.querySelector("dialog")`, e2e.Patience)
 	l.doesNotSee("Generated automatically")
 	l.clickOn(`(//li/button[starts-with(@aria-label, "Edit the line")])[2]`)
 	l.press("Delete line")
+	l.clickOn(`//dialog//button[@class="danger"][.="Delete line"]`)
 	l.until("omits the deleted line", transcriptTexts+` === "Welcome to the sea.|The moon does most of the work."`, e2e.Patience)
 }

@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import type { KnownUser, OperatorApi, Report } from "../client/core/operator.ts";
 import { Problem } from "../client/core/problem.ts";
 import { marked } from "../text/marks.ts";
+import { useDraft } from "../ui/shared/draft.ts";
 import { useSession } from "./hooks.ts";
 import { ActionDialog, Field, User } from "./parts.tsx";
 import { explain } from "./session.ts";
@@ -32,8 +33,8 @@ export function BanButton({ user, open }: { user: KnownUser; open: () => void })
 /** BanDialog bans a user from the mesh. unknown marks an ID that no known user has. */
 export function BanDialog({ user, unknown, report, close }: { user: KnownUser; unknown?: boolean; report?: Report; close: () => void }): JSX.Element {
   const { api } = useSession();
-  const [reason, setReason] = useState(report?.reason ?? "");
-  const [answer, setAnswer] = useState("Thank you. We have banned this user.");
+  const blank = () => ({ reason: report?.reason ?? "", answer: "Thank you. We have banned this user." });
+  const [{ reason, answer }, change, discard] = useDraft(`ban ${user.user} ${report?.id}`, blank);
   const name = user.name || user.user;
   const run = async () => {
     await api.ban(user.user, reason.trim());
@@ -50,6 +51,7 @@ export function BanDialog({ user, unknown, report, close }: { user: KnownUser; u
       confirm={report?.open ? "Ban and answer" : unknown ? "Ban the ID" : "Ban the user"}
       danger
       run={run}
+      discard={discard}
       close={close}
     >
       {unknown ? (
@@ -60,8 +62,8 @@ export function BanDialog({ user, unknown, report, close }: { user: KnownUser; u
       <p class="soft">
         The user is disconnected from every room and cannot join again until you lift the ban. Rooms that they host pass to a successor. They see the reason.
       </p>
-      <Field label="Reason for the ban" value={reason} change={setReason} />
-      {report?.open && <Field label="Answer to the reporter" value={answer} change={setAnswer} />}
+      <Field label="Reason for the ban" value={reason} change={(reason) => change({ reason })} />
+      {report?.open && <Field label="Answer to the reporter" value={answer} change={(answer) => change({ answer })} />}
     </ActionDialog>
   );
 }
@@ -77,8 +79,8 @@ export function TakedownButton({ open }: { open: () => void }): JSX.Element {
 /** TakedownDialog deletes a room's recording. */
 export function TakedownDialog({ room, report, close }: { room: string; report?: Report; close: () => void }): JSX.Element {
   const { api } = useSession();
-  const [reason, setReason] = useState(report?.reason ?? "");
-  const [answer, setAnswer] = useState("Thank you. We have taken this replay down.");
+  const blank = () => ({ reason: report?.reason ?? "", answer: "Thank you. We have taken this replay down." });
+  const [{ reason, answer }, change, discard] = useDraft(`takedown ${room} ${report?.id}`, blank);
   const [deleted, setDeleted] = useState(false); // a second attempt then only repeats the answer
   const run = async () => {
     if (!deleted) await api.takeDown(room, reason.trim());
@@ -86,13 +88,13 @@ export function TakedownDialog({ room, report, close }: { room: string; report?:
     return answerAfter("The replay was deleted", api, report, answer);
   };
   return (
-    <ActionDialog title="Take the replay down?" confirm="Delete the replay" danger run={run} close={close}>
+    <ActionDialog title="Take the replay down?" confirm="Delete the replay" danger run={run} discard={discard} close={close}>
       <p class="soft">
         This permanently deletes the recording on every node. If you may need it, play and download it first.
         {report?.open && " The report moves to Answered, where you can still ban the user."}
       </p>
-      <Field label="Reason, for the audit log" value={reason} change={setReason} />
-      {report?.open && <Field label="Answer to the reporter" value={answer} change={setAnswer} />}
+      <Field label="Reason, for the audit log" value={reason} change={(reason) => change({ reason })} />
+      {report?.open && <Field label="Answer to the reporter" value={answer} change={(answer) => change({ answer })} />}
     </ActionDialog>
   );
 }

@@ -4,6 +4,7 @@ import { useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hook
 import { initials, tint } from "../client/core/person.ts";
 import { Problem } from "../client/core/problem.ts";
 import { Cross } from "../ui/shared/icons.tsx";
+import { LiveRelay } from "../ui/shared/live-relay.tsx";
 import { absolute, duration, percent, relative } from "./format.ts";
 import type { Tone } from "./health.ts";
 import type { Polled } from "./hooks.ts";
@@ -289,19 +290,21 @@ export function Dialog({ title, close, children }: { title: ComponentChildren; c
         </div>
         {children}
       </div>
+      <LiveRelay />
     </dialog>
   );
 }
 
 /**
  * ActionDialog asks for confirmation and then calls run, which resolves to the message that announces the result. If run
- * fails, the dialog stays open and shows the error.
+ * fails, the dialog stays open and shows the error. discard drops the form's draft after success or Cancel.
  */
 export function ActionDialog({
   title,
   confirm,
   danger = false,
   run,
+  discard,
   close,
   children,
 }: {
@@ -309,12 +312,17 @@ export function ActionDialog({
   confirm: string;
   danger?: boolean;
   run: () => Promise<string>;
+  discard?: () => void;
   close: () => void;
   children: ComponentChildren;
 }): JSX.Element {
   const session = useSession();
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState("");
+  const finish = () => {
+    discard?.();
+    close();
+  };
   const submit = async (event: Event) => {
     event.preventDefault();
     if (busy) return;
@@ -322,7 +330,7 @@ export function ActionDialog({
     setError("");
     try {
       session.done(await run());
-      close();
+      finish();
     } catch (failure) {
       session.failed(failure);
       setError(failure instanceof Problem ? explain(failure) : "The node did not respond, so the action may or may not have been applied.");
@@ -339,7 +347,7 @@ export function ActionDialog({
           </p>
         )}
         <div class="actions">
-          <button type="button" class="plain" onClick={close}>
+          <button type="button" class="plain" onClick={finish}>
             Cancel
           </button>
           <button type="submit" class={danger ? "danger" : "primary"} aria-disabled={busy}>

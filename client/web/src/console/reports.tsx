@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useId, useState } from "preact/hooks";
 import type { Report } from "../client/core/operator.ts";
+import { useDraft } from "../ui/shared/draft.ts";
 import { EvidencePanel } from "./evidence.tsx";
 import { plural } from "./format.ts";
 import { useSession } from "./hooks.ts";
@@ -131,17 +132,17 @@ function Subject({ report }: { report: Report }): JSX.Element {
 
 function AnswerDialog({ report, close }: { report: Report; close: () => void }): JSX.Element {
   const { api } = useSession();
-  const [answer, setAnswer] = useState(report.answer ?? "");
+  const [{ answer }, change, discard] = useDraft(`answer ${report.id}`, () => ({ answer: report.answer ?? "" }));
   const run = async () => {
     await api.answer(report.id, answer.trim());
     return "The report was answered.";
   };
   return (
-    <ActionDialog title="Answer the report" confirm="Send the answer" run={run} close={close}>
+    <ActionDialog title="Answer the report" confirm="Send the answer" run={run} discard={discard} close={close}>
       <p class="soft">
         This closes the report. <bdi translate={false}>{report.byName || "The reporter"}</bdi> sees your answer, but not your name.
       </p>
-      <Field label="Answer (optional)" value={answer} change={setAnswer} />
+      <Field label="Answer (optional)" value={answer} change={(answer) => change({ answer })} />
     </ActionDialog>
   );
 }

@@ -2,6 +2,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { MeshNode, Trace } from "../client/core/operator.ts";
 import { Back, Play, Stop } from "../ui/shared/icons.tsx";
+import { useDraft } from "../ui/shared/draft.ts";
 import { Audience } from "./audience.tsx";
 import { count, loss, millis, none } from "./format.ts";
 import { lossTone } from "./health.ts";
@@ -251,7 +252,7 @@ function Channels({ trace: { channels = [], stage } }: { trace: Trace }): JSX.El
 
 function EndDialog({ id, title, close }: { id: string; title: string; close: () => void }): JSX.Element {
   const { api } = useSession();
-  const [reason, setReason] = useState("");
+  const [{ reason }, change, discard] = useDraft(`end ${id}`, () => ({ reason: "" }));
   const run = async () => {
     await api.endRoom(id, reason.trim());
     return "The room has ended.";
@@ -266,10 +267,11 @@ function EndDialog({ id, title, close }: { id: string; title: string; close: () 
       confirm="End the room"
       danger
       run={run}
+      discard={discard}
       close={close}
     >
       <p class="soft">The audio stops for all participants. An ended room cannot be reopened. The host sees your reason, but not your name.</p>
-      <Field label="Reason (optional)" value={reason} change={setReason} />
+      <Field label="Reason (optional)" value={reason} change={(reason) => change({ reason })} />
     </ActionDialog>
   );
 }

@@ -7,6 +7,7 @@ import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { CheckField } from "../shared/check-field.tsx";
 import { Dialog } from "../shared/dialog.tsx";
+import { useDraft } from "../shared/draft.ts";
 import { SubmitFooter } from "../shared/footers.tsx";
 import { useApp, useBusy } from "../shared/hooks.ts";
 import { changesOf, DetailsFields, draftOf } from "./details.tsx";
@@ -15,10 +16,13 @@ import { localTime, SkipField, skippedBy, StartField } from "./schedule.tsx";
 /** EditSheet changes the room's details, and the start time of a scheduled room. Unless it is expanded, it shows only the title at first. */
 export function EditSheet({ session, view, expanded, close }: { session: Session; view: View; expanded: boolean; close: () => void }): JSX.Element {
   const [opened] = useState(view); // saving must not undo what another host has changed meanwhile
-  const [draft, setDraft] = useState(draftOf(view));
   const planned = opened.startsAt ? localTime(Date.parse(opened.startsAt)) : "";
-  const [at, setAt] = useState(planned);
-  const [chosen, choose] = useState<TitleScope>();
+  const [draft, edit, discard] = useDraft(`edit ${view.id}`, () => ({ ...draftOf(opened), at: planned, chosen: null as TitleScope | null }));
+  const { at, chosen } = draft;
+  const finish = () => {
+    discard();
+    close();
+  };
   const [busy, run] = useBusy();
   const scheduled = view.state === "scheduled";
   const change = changesOf(draft, opened);
@@ -29,25 +33,25 @@ export function EditSheet({ session, view, expanded, close }: { session: Session
   const submit = (event: Event) => {
     event.preventDefault();
     if (scheduled && at !== planned) change.startsAt = new Date(at).toISOString();
-    if (Object.keys(change).length === 0) return close();
-    void run(() => session.api.edit(skipped.length > 0 ? { ...change, skipLater: true } : change)).then((done) => done && close());
+    if (Object.keys(change).length === 0) return finish();
+    void run(() => session.api.edit(skipped.length > 0 ? { ...change, skipLater: true } : change)).then((done) => done && finish());
   };
   const labels = { chapter: text.schedule.newChapter, room: view.repeat ? text.schedule.onlyThis : text.schedule.wholeRoom, series: text.schedule.allLater };
   const scopeField = scope && (
     <fieldset class="choice">
       <legend>{text.schedule.titleScope}</legend>
       {scopes.map((each) => (
-        <CheckField key={each} kind="radio" label={labels[each]} name="title-scope" checked={each === scope} change={() => choose(each)} />
+        <CheckField key={each} kind="radio" label={labels[each]} name="title-scope" checked={each === scope} change={() => edit({ chosen: each })} />
       ))}
     </fieldset>
   );
   return (
     <Dialog title={text.host.edit} close={close}>
       <form id="edit-form" class="form" onSubmit={submit}>
-        {scheduled && <StartField value={at} change={setAt} />}
+        {scheduled && <StartField value={at} change={(at) => edit({ at })} />}
         <SkipField starts={skipped} />
-        <DetailsFields draft={draft} change={setDraft} belowTitle={scopeField} open={expanded} />
-        <SubmitFooter form="edit-form" busy={busy} cancel={close} label={text.create.save} />
+        <DetailsFields draft={draft} change={edit} belowTitle={scopeField} open={expanded} />
+        <SubmitFooter form="edit-form" busy={busy} cancel={finish} label={text.create.save} />
       </form>
     </Dialog>
   );

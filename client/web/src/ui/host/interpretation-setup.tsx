@@ -10,6 +10,7 @@ import type { Session } from "../../client/room/session.ts";
 import { bothNames, localName } from "../../text/language-name.ts";
 import { locale, text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
+import { useDraft } from "../shared/draft.ts";
 import { ConfirmFooter, SubmitFooter } from "../shared/footers.tsx";
 import { spoken } from "./details.tsx";
 import { Dialog } from "../shared/dialog.tsx";
@@ -52,23 +53,23 @@ const other = "*";
 
 function AddLanguage({ session, languages }: { session: Session; languages: readonly string[] }): JSX.Element {
   const say = text.interpretation;
-  const [choice, setChoice] = useState("");
-  const [code, setCode] = useState("");
+  const [{ choice, code }, change] = useDraft(`language ${session.shown.value.view?.id}`, () => ({ choice: "", code: "" }));
+  const latest = useRef(choice); // the user may choose the next language during the request
+  latest.current = choice;
   const [busy, run] = useBusy();
   const options = spoken.filter((tag) => !languages.includes(tag)).map((tag) => ({ tag, name: bothNames(tag) }));
   const submit = (event: Event) => {
     event.preventDefault();
     void run(async () => {
       await explained(session.api.addLanguage(choice === other ? code.trim() : choice), { invalid: say.invalid, full: say.limit });
-      setChoice((now) => (now === choice ? "" : now));
-      setCode("");
+      if (latest.current === choice) change({ choice: "", code: "" });
     });
   };
   return (
     <form id="language-form" class="form" onSubmit={submit}>
       <label class="field">
         <span>{say.newLanguage}</span>
-        <select required value={languages.includes(choice) ? "" : choice} onChange={(event) => setChoice(event.currentTarget.value)}>
+        <select required value={languages.includes(choice) ? "" : choice} onChange={(event) => change({ choice: event.currentTarget.value })}>
           <option value="">{say.choose}</option>
           {options
             .sort((a, b) => a.name.localeCompare(b.name, locale))
@@ -91,7 +92,7 @@ function AddLanguage({ session, languages }: { session: Session; languages: read
             autocapitalize="none"
             spellcheck={false}
             value={code}
-            onInput={(event) => setCode(event.currentTarget.value)}
+            onInput={(event) => change({ code: event.currentTarget.value })}
           />
         </label>
       )}

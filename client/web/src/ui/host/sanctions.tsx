@@ -7,6 +7,7 @@ import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import type { Chosen } from "../room/sheets.ts";
 import { CheckField } from "../shared/check-field.tsx";
+import { useDraft } from "../shared/draft.ts";
 import { ConfirmFooter } from "../shared/footers.tsx";
 import { useBusy } from "../shared/hooks.ts";
 import { Lock, Mic } from "../shared/icons.tsx";
@@ -41,7 +42,11 @@ export function Silence({ session, person, close, silenced }: Props & { silenced
 export function Removal({ session, person, close, bans }: Props & { bans: boolean }): JSX.Element {
   const [checked, check] = useState(false);
   const [everywhere, setEverywhere] = useState(false);
-  const [reason, setReason] = useState("");
+  const [{ reason }, change, discard] = useDraft(`removal ${session.shown.value.view?.id} ${person.user}`, () => ({ reason: "" }));
+  const finish = () => {
+    discard();
+    close();
+  };
   const [busy, run] = useBusy();
   const ban = bans || checked;
   const send = () => session.api.remove(person, { ban, everywhere: ban && everywhere, reason: reason.trim() });
@@ -49,7 +54,7 @@ export function Removal({ session, person, close, bans }: Props & { bans: boolea
     <div class="form">
       <label class="field">
         <span>{text.person.reason}</span>
-        <input name="reason" dir="auto" maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
+        <input name="reason" dir="auto" maxLength={reasonMax} value={reason} onInput={(event) => change({ reason: event.currentTarget.value })} />
       </label>
       {!bans && <CheckField label={text.person.ban} checked={checked} change={check} />}
       {ban && isGuest(person.user) && !isPrivate(session.shown.value.view?.id ?? "") && <p class="soft fine">{text.person.banGuests}</p>}
@@ -58,9 +63,9 @@ export function Removal({ session, person, close, bans }: Props & { bans: boolea
         danger
         busy={busy}
         label={ban ? text.moderation.banSure({ name: person.name }) : text.person.removeSure({ name: person.name })}
-        confirm={() => void run(send).then((done) => done && close())}
+        confirm={() => void run(send).then((done) => done && finish())}
         cancelLabel={text.room.keep}
-        cancel={close}
+        cancel={finish}
       />
     </div>
   );

@@ -213,7 +213,7 @@ function NoRooms({ user }: { user: string }): JSX.Element {
   );
 }
 
-/** FeedSheet shows the address of a calendar or podcast feed. */
+/** FeedSheet shows the address of a calendar or podcast feed. children are a form, whose button is then the main one. */
 function FeedSheet({
   title,
   lead,
@@ -243,7 +243,7 @@ function FeedSheet({
             {text.hostPage.subscribe}
           </a>
         )}
-        <button type="button" class={calendar ? "plain" : "primary"} onClick={() => void copy(url)}>
+        <button type="button" class={calendar || children ? "plain" : "primary"} onClick={() => void copy(url)}>
           <Copy />
           {text.share.copy}
         </button>

@@ -3,6 +3,8 @@ import { useEffect, useState } from "preact/hooks";
 import type { OwnProfile } from "../../client/core/api.ts";
 import { locale, text } from "../../text/text.ts";
 import { CheckField } from "../shared/check-field.tsx";
+import { useDraft } from "../shared/draft.ts";
+import { SubmitFooter } from "../shared/footers.tsx";
 import { useApp, useBusy } from "../shared/hooks.ts";
 
 /** The top-level categories of Apple Podcasts, by the keys of their translations. */
@@ -32,19 +34,23 @@ const categories = {
 export function PodcastSettings({ withoutMP3 }: { withoutMP3: boolean }): JSX.Element | null {
   const app = useApp();
   const [profile, setProfile] = useState<OwnProfile | null>(null);
+  const [edits, change, discard] = useDraft<Partial<OwnProfile>>("podcast", () => ({}));
   const [busy, run] = useBusy();
   useEffect(() => void app.attempt(async () => setProfile(await app.api.profile())), []);
   if (profile === null) return null;
-  const { podcastEmail = "", podcastCategory, podcastExplicit } = profile;
-  const change = (fields: Partial<OwnProfile>) => setProfile({ ...profile, ...fields });
+  const { podcastEmail = "", podcastCategory, podcastExplicit } = { ...profile, ...edits };
   const submit = (event: Event) => {
     event.preventDefault();
-    void run(() => app.api.editProfile({ podcastEmail, podcastCategory, podcastExplicit })).then((done) => done && app.note(text.replay.saved));
+    void run(async () => {
+      setProfile(await app.api.editProfile({ podcastEmail, podcastCategory, podcastExplicit }));
+      discard();
+      app.note(text.replay.saved);
+    });
   };
   const options = Object.entries(categories).map(([key, value]) => ({ value, label: text.podcastCategories[key as keyof typeof categories] }));
   options.sort((a, b) => a.label.localeCompare(b.label, locale));
   return (
-    <form class="form" onSubmit={submit}>
+    <form id="podcast-form" class="form" onSubmit={submit}>
       {withoutMP3 && <p class="notice">{text.hostPage.noMP3}</p>}
       <label class="field">
         <span>{text.hostPage.category}</span>
@@ -62,11 +68,7 @@ export function PodcastSettings({ withoutMP3 }: { withoutMP3: boolean }): JSX.El
         <input type="email" dir="ltr" maxLength={254} value={podcastEmail} onInput={(event) => change({ podcastEmail: event.currentTarget.value })} />
         <small class="soft">{text.hostPage.emailLead}</small>
       </label>
-      <div class="actions start">
-        <button type="submit" class="plain" disabled={busy}>
-          {text.create.save}
-        </button>
-      </div>
+      <SubmitFooter form="podcast-form" busy={busy} label={text.create.save} />
     </form>
   );
 }

@@ -9,6 +9,7 @@ import type { Session } from "../../client/room/session.ts";
 import { RecoveryOffer } from "../settings/recovery.tsx";
 import { span, text } from "../../text/text.ts";
 import { Dialog, reveal } from "../shared/dialog.tsx";
+import { useDraft } from "../shared/draft.ts";
 import { ConfirmFooter } from "../shared/footers.tsx";
 import { Cross, Plus } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/links.ts";
@@ -21,6 +22,7 @@ export interface Editor {
 }
 
 interface ChapterEditorProps {
+  room: string;
   recorded: Recorded;
   roomTitle: string;
   position: number;
@@ -29,8 +31,13 @@ interface ChapterEditorProps {
 }
 
 /** ChapterEditor adds, renames and deletes chapters. It keeps the chapters that are outside the trim. */
-export function ChapterEditor({ recorded, roomTitle, position, editor, close }: ChapterEditorProps): JSX.Element {
-  const [all, setAll] = useState<readonly ChapterName[]>(recorded.allChapters ?? recorded.chapters);
+export function ChapterEditor({ room, recorded, roomTitle, position, editor, close }: ChapterEditorProps): JSX.Element {
+  const [{ all }, change, discard] = useDraft<{ all: readonly ChapterName[] }>(`chapters ${room}`, () => ({ all: recorded.allChapters ?? recorded.chapters }));
+  const setAll = (next: readonly ChapterName[]) => change({ all: next });
+  const finish = () => {
+    discard();
+    close();
+  };
   const [focused, focus] = useState({ at: "" });
   const form = useRef<HTMLFormElement>(null);
   const shown = editable(recorded, all);
@@ -49,7 +56,7 @@ export function ChapterEditor({ recorded, roomTitle, position, editor, close }: 
   };
   const save = (event: Event) => {
     event.preventDefault();
-    void editor.save(chaptersEdit(recorded, all, roomTitle)).then((saved) => saved && close());
+    void editor.save(chaptersEdit(recorded, all, roomTitle)).then((saved) => saved && finish());
   };
   return (
     <form ref={form} class="replay-panel chapter-editor" aria-labelledby="chapter-editor" onSubmit={save}>
@@ -77,7 +84,7 @@ export function ChapterEditor({ recorded, roomTitle, position, editor, close }: 
         <span class="soft">{span(position)}</span>
       </button>
       <div class="actions">
-        <button type="button" class="plain" onClick={close}>
+        <button type="button" class="plain" onClick={finish}>
           {text.replay.cancel}
         </button>
         <button type="submit" class="primary" disabled={editor.busy}>

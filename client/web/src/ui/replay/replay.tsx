@@ -251,7 +251,7 @@ function Recording({ session, view, recorded, original, language, edition, edito
           </ReplayPlayer>
         )}
         {editor && mode === "chapters" && (
-          <ChapterEditor recorded={recorded} roomTitle={view.title} position={playback.position} editor={editor} close={() => open(null)} />
+          <ChapterEditor room={view.id} recorded={recorded} roomTitle={view.title} position={playback.position} editor={editor} close={() => open(null)} />
         )}
         {editor && <Cuts view={view} editor={editor} recorded={recorded} play={playback.playFrom} />}
         {editor && <Publishing session={session} view={view} recorded={recorded} editor={editor} />}

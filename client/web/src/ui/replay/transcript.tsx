@@ -12,6 +12,8 @@ import type { Session } from "../../client/room/session.ts";
 import "../../style/transcript.css";
 import { language, locale, text } from "../../text/text.ts";
 import { Dialog, Footer } from "../shared/dialog.tsx";
+import { useDraft } from "../shared/draft.ts";
+import { Confirmation } from "../shared/footers.tsx";
 import { useApp, useBusy } from "../shared/hooks.ts";
 import type { Playback } from "./playback.ts";
 import { type Row, TranscriptLines } from "./transcript-lines.tsx";
@@ -170,10 +172,12 @@ export function TranscriptPanel(props: Props): JSX.Element | null {
 function LineEditor({ session, row, lang, saved, close }: { session: Session; row: Row; lang: string; saved: () => void; close: () => void }): JSX.Element {
   const app = useApp();
   const [busy, run] = useBusy();
-  const [draft, setDraft] = useState(row.text);
+  const [{ draft }, change, discard] = useDraft(`line ${session.shown.value.view?.id} ${lang} ${row.id}`, () => ({ draft: row.text }));
+  const [deleting, setDeleting] = useState(false);
   const send = (method: "PATCH" | "DELETE", body?: unknown) =>
     void run(async () => {
       await session.api.send(method, `${route}/${segment(row.id)}`, body);
+      discard();
       saved();
       close();
       app.say(text.replay.saved);
@@ -182,6 +186,8 @@ function LineEditor({ session, row, lang, saved, close }: { session: Session; ro
     event.preventDefault();
     send("PATCH", { text: draft.replace(/\s+/g, " ") });
   };
+  const { remove, editLead } = text.transcript;
+  if (deleting) return <Confirmation label={remove} lead={editLead} busy={busy} confirm={() => send("DELETE")} cancel={() => setDeleting(false)} />;
   return (
     <Dialog title={text.transcript.editTitle} close={close}>
       <form id="transcript-form" class="transcript-editor" onSubmit={submit}>
@@ -194,13 +200,13 @@ function LineEditor({ session, row, lang, saved, close }: { session: Session; ro
             dir={directionOf(lang)}
             value={draft}
             maxLength={lineMax}
-            onInput={(event) => setDraft(event.currentTarget.value)}
+            onInput={(event) => change({ draft: event.currentTarget.value })}
           />
         </label>
-        <p class="soft fine">{text.transcript.editLead}</p>
+        <p class="soft fine">{editLead}</p>
         <Footer>
-          <button type="button" class="plain danger-words" disabled={busy} onClick={() => send("DELETE")}>
-            {text.transcript.remove}
+          <button type="button" class="plain danger-words" disabled={busy} onClick={() => setDeleting(true)}>
+            {remove}
           </button>
           <button type="submit" form="transcript-form" class="primary" disabled={busy || draft.trim() === ""}>
             {text.transcript.save}

@@ -5,7 +5,7 @@ import type { View } from "../../client/core/view.ts";
 import { moderates, onStage } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text, when } from "../../text/text.ts";
-import { useApp, useLater, useNow, useStore } from "../shared/hooks.ts";
+import { useAnnouncement, useApp, useLater, useNow, useStore } from "../shared/hooks.ts";
 import { Cross } from "../shared/icons.tsx";
 import { Answers, docked, Notes } from "../shared/notes.tsx";
 import type { Sheet } from "./sheets.ts";
@@ -28,6 +28,7 @@ export function Notices(props: NoticeProps): JSX.Element {
   const { fault, state, talking } = useStore(microphoneNotice);
   const now = useNow(20_000);
   const speaks = onStage(session.role);
+  const position = positionOf(sound);
   const inside = joined && view.state === "live";
   const recorded = useLater(view.recording?.on === true, () => import("./chips.tsx"));
   const later = useLater(speaks, () => import("./menu.tsx"));
@@ -44,11 +45,11 @@ export function Notices(props: NoticeProps): JSX.Element {
       {recorded && <recorded.Unsent session={session} />}
       {recorded && <recorded.Consent {...props} />}
       <Answers />
-      {restarts && <p>{text.room.restarts}</p>}
+      {restarts && <Notice words={text.room.restarts} />}
       {fault && <p class="urgent">{fault}</p>}
-      {crowded(sound) && <p>{positionOf(sound) > 0 ? text.refused.inLine({ position: positionOf(sound) }) : text.refused.wait}</p>}
-      {lockedOut && <p>{`${text.refused.locked} ${text.room.lockedOut}`}</p>}
-      {view.heldUntil && <p>{text.room.held({ when: when(view.heldUntil, now) })}</p>}
+      {crowded(sound) && <Notice words={position > 0 ? text.refused.inLine({ position }) : text.refused.wait} subject={milestone(position)} />}
+      {lockedOut && <Notice words={`${text.refused.locked} ${text.room.lockedOut}`} />}
+      {view.heldUntil && <Notice words={text.room.held({ when: when(view.heldUntil, now) })} subject={view.heldUntil} />}
       {joined && (speaks || view.rotation) && <EvidenceNotice session={session} />}
       {state && <p>{state}</p>}
       {later && <later.SpeakerAdvice {...props} />}
@@ -57,10 +58,19 @@ export function Notices(props: NoticeProps): JSX.Element {
       {host && <host.RaidNotice {...props} />}
       {host && <host.ToQueue view={view} />}
       {inside && later && <later.BrowserOffer {...props} />}
-      {delayed && session.phase === "live" && <p>{cached ? text.room.cached : text.room.delayed}</p>}
+      {delayed && session.phase === "live" && <Notice words={cached ? text.room.cached : text.room.delayed} />}
       {inside && session.role === "speaker" && microphone === "off" && <p>{text.news.youOnStage}</p>}
     </div>
   );
+}
+
+/** milestone changes whenever a position in a line has halved, so that a screen reader does not speak every step. */
+export const milestone = (position: number): number => Math.floor(Math.log2(position));
+
+/** Notice is a notice that screen readers announce when it appears, and when its subject changes. */
+function Notice({ words, subject }: { words: string; subject?: unknown }): JSX.Element {
+  useAnnouncement(words, subject);
+  return <p>{words}</p>;
 }
 
 /** HandoffRequests loads the prompt for another host's request to send their listeners here. */

@@ -13,6 +13,7 @@ import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { Bio } from "../shared/bio.tsx";
 import { CheckField } from "../shared/check-field.tsx";
 import { Dialog, Footer } from "../shared/dialog.tsx";
+import { useDraft } from "../shared/draft.ts";
 import { FollowButton } from "../shared/follow.tsx";
 import { SubmitFooter } from "../shared/footers.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
@@ -209,8 +210,12 @@ function OtherCommands({ session, view, person, role, confirm, close }: CommandP
       {host && role === "cohost" && button(null, text.person.toSpeaker, () => session.api.setRole(user, "speaker"))}
       {session.role === "host" && onStage(role) && <MenuItem icon={null} label={text.person.handOver} onClick={() => confirm("host")} />}
       {demotes && <MenuItem icon={null} label={text.moderation.ban} onClick={() => confirm("ban")} />}
-      {view.participants[user]?.muted === false && <Because label={text.person.muteWhy} act={(reason) => session.api.mute(user, reason)} close={close} />}
-      {!onStage(role) && view.requests[user] && <Because label={text.person.denyWhy} act={(reason) => session.api.deny(user, reason)} close={close} />}
+      {view.participants[user]?.muted === false && (
+        <Because draft={`mute ${user}`} label={text.person.muteWhy} act={(reason) => session.api.mute(user, reason)} close={close} />
+      )}
+      {!onStage(role) && view.requests[user] && (
+        <Because draft={`deny ${user}`} label={text.person.denyWhy} act={(reason) => session.api.deny(user, reason)} close={close} />
+      )}
       {demotes && <Warn session={session} person={person} close={close} />}
     </div>
   );
@@ -236,15 +241,23 @@ function Promotion({ session, person, role, close }: { session: Session; person:
   );
 }
 
-/** Because asks for a reason, and runs a command with it. children are further fields. */
-function Because(props: { label: string; act: (reason: string) => Promise<unknown>; close: () => void; children?: ComponentChildren }): JSX.Element {
-  const [reason, setReason] = useState("");
+interface BecauseProps {
+  draft: string; // the key of the form's draft
+  label: string;
+  act: (reason: string) => Promise<unknown>;
+  close: () => void;
+  children?: ComponentChildren; // further fields
+}
+
+/** Because asks for a reason, and runs a command with it. */
+function Because(props: BecauseProps): JSX.Element {
+  const [{ reason }, change, discard] = useDraft(props.draft, () => ({ reason: "" }));
   const [expanded, setExpanded] = useState(false);
   const [busy, run] = useBusy();
   const form = useId();
   const submit = (event: Event) => {
     event.preventDefault();
-    void run(() => props.act(reason.trim())).then((done) => done && props.close());
+    void run(() => props.act(reason.trim()).then(discard)).then((done) => done && props.close());
   };
   return (
     <details class="fold" onToggle={(event) => setExpanded(event.currentTarget.open)}>
@@ -252,7 +265,7 @@ function Because(props: { label: string; act: (reason: string) => Promise<unknow
       <form id={form} class="form" onSubmit={submit}>
         <label class="field">
           <span>{text.person.warnReason}</span>
-          <input name="reason" dir="auto" required maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
+          <input name="reason" dir="auto" required maxLength={reasonMax} value={reason} onInput={(event) => change({ reason: event.currentTarget.value })} />
         </label>
         {props.children}
       </form>
@@ -266,7 +279,7 @@ function Because(props: { label: string; act: (reason: string) => Promise<unknow
 function Warn({ session, person, close }: { session: Session; person: Chosen; close: () => void }): JSX.Element {
   const [everybody, setEverybody] = useState(false);
   return (
-    <Because label={text.person.warn} act={(reason) => session.api.warn(person, reason, everybody)} close={close}>
+    <Because draft={`warn ${person.user}`} label={text.person.warn} act={(reason) => session.api.warn(person, reason, everybody)} close={close}>
       <CheckField label={text.person.warnPublic} checked={everybody} change={setEverybody} />
     </Because>
   );

@@ -14,7 +14,7 @@ import { language, list, span, text } from "../../text/text.ts";
 import { Dialog, Footer } from "../shared/dialog.tsx";
 import { Earlier } from "./catch-up.tsx";
 import { isRecorded, refusals, useUndecided } from "./consent.ts";
-import { useApp, useBusy, useStore } from "../shared/hooks.ts";
+import { useAnnouncement, useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Withdraw } from "./withdraw.tsx";
 import type { NoticeProps } from "./notices.tsx";
 
@@ -91,7 +91,9 @@ function Agree({ session, view }: Props): JSX.Element {
 export function Consent({ session, view, open }: NoticeProps): JSX.Element | null {
   const { door } = useStore(useApp().state);
   const says = text.recording;
-  if (!useUndecided(session, view)) return null;
+  const undecided = useUndecided(session, view);
+  useAnnouncement(undecided ? says.ask : "");
+  if (!undecided) return null;
   return (
     <section class="consent" aria-label={says.on}>
       <p tabIndex={0}>
@@ -115,12 +117,9 @@ export function Consent({ session, view, open }: NoticeProps): JSX.Element | nul
 
 /** Unsent asks a speaker whether to add what they said during an outage to the recording. */
 export function Unsent({ session }: { session: Session }): JSX.Element | null {
-  const app = useApp();
   const { unsent, resolveUnsent } = useStore(session.shown);
   const says = text.recording;
-  useEffect(() => {
-    if (unsent > 0) app.say(says.unsent);
-  }, [unsent > 0]);
+  useAnnouncement(unsent > 0 ? says.unsent : "");
   if (unsent === 0) return null;
   return (
     <section class="consent" aria-label={says.unsent}>

@@ -27,14 +27,14 @@ export function Status(props: StatusProps): JSX.Element {
   );
 }
 
-/** Chip names one fact about the room. Its label shrinks until only the icon is left. detail is for tooltips and screen readers. */
+/** Chip names one fact about the room. detail is for tooltips and screen readers. */
 export function Chip(props: { kind: string; icon: ComponentChildren; label: string; detail?: string; onClick: () => void }): JSX.Element {
   const { kind, label, detail, onClick } = props;
   return (
     <button type="button" class={`chip ${kind}`} aria-haspopup="dialog" title={detail ?? label} onClick={onClick}>
       <span class="chip-body">
         {props.icon}
-        <bdi class="chip-label">{label}</bdi>
+        <bdi>{label}</bdi>
       </span>
       {detail && <span class="hidden">: {detail}</span>}
     </button>

@@ -9,6 +9,7 @@ import { CheckField } from "../shared/check-field.tsx";
 import { SubmitFooter } from "../shared/footers.tsx";
 import { DeleteProfileSheet, SignOutSheet, TransferSheet } from "./devices.tsx";
 import { Dialog, GoBack } from "../shared/dialog.tsx";
+import { useDraft } from "../shared/draft.ts";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { HostLink } from "../shared/host-link.tsx";
 import { nameMax } from "../shared/name.tsx";
@@ -26,7 +27,9 @@ const sheets = { transfer: TransferSheet, recovery: RecoverySheet, "sign-out": S
 /** ProfileSheet is what others see of this person. fixed is set while a room keeps showing the earlier name and picture. */
 export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close: () => void }): JSX.Element {
   const app = useApp();
-  const [profile, setProfile] = useState<OwnProfile | null>(null);
+  const [stored, setProfile] = useState<OwnProfile | null>(null);
+  const [edits, change, discard] = useDraft<Partial<OwnProfile>>("profile", () => ({}));
+  const profile = stored && { ...stored, ...edits };
   const [failed, setFailed] = useState(false); // signing out must remain possible during an outage
   const { identity } = useStore(app.state);
   const [sheet, open] = useState<keyof typeof sheets | null>(null);
@@ -38,7 +41,7 @@ export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close:
   const again = async () => {
     const next = await app.api.profile();
     app.profiles.renew([next.user]);
-    setProfile((before) => ({ ...(before ?? next), avatar: next.avatar ?? "" })); // the other fields are not saved yet
+    setProfile(next);
   };
   const picture = (file: File | undefined) =>
     void run(async () => {
@@ -55,6 +58,7 @@ export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close:
     if (!profile) return;
     void run(() => save(profile)).then((done) => {
       if (!done) return;
+      discard();
       close();
       app.note(text.profile.kept);
     });
@@ -89,19 +93,19 @@ export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close:
               maxLength={nameMax}
               autocomplete="nickname"
               value={profile.name ?? ""}
-              onInput={(event) => setProfile({ ...profile, name: event.currentTarget.value })}
+              onInput={(event) => change({ name: event.currentTarget.value })}
             />
           </label>
           <label class="field">
             <span>{text.profile.bio}</span>
-            <input name="bio" dir="auto" maxLength={280} value={profile.bio ?? ""} onInput={(event) => setProfile({ ...profile, bio: event.currentTarget.value })} />
+            <input name="bio" dir="auto" maxLength={280} value={profile.bio ?? ""} onInput={(event) => change({ bio: event.currentTarget.value })} />
           </label>
           <CheckField
             kind="switch"
             label={text.profile.hidden}
             lead={text.profile.hiddenLead}
             checked={profile.hidden}
-            change={(on) => setProfile({ ...profile, hidden: on })}
+            change={(on) => change({ hidden: on })}
           />
           <SubmitFooter form="profile-form" busy={busy} label={text.create.save} />
         </form>

@@ -10,7 +10,7 @@ interface ActionButtonProps extends Omit<JSX.IntrinsicElements["button"], "icon"
 
 /**
  * ActionButton is the dock's main button, which offers the user's next action. Its position does not depend on its
- * label or the language. If the label does not fit, only the icon is shown.
+ * label or the language.
  */
 export function ActionButton({ icon, label, state = "", class: look = "primary", ...button }: ActionButtonProps): JSX.Element {
   const id = useId();

@@ -4,6 +4,7 @@ import { useContext, useEffect, useId, useRef, useState } from "preact/hooks";
 import { text } from "../../text/text.ts";
 import { useBack } from "./hooks.ts";
 import { Back, Cross } from "./icons.tsx";
+import { LiveRelay } from "./live-relay.tsx";
 import { Notes } from "./notes.tsx";
 import { OwnMicrophone } from "./own-microphone.tsx";
 
@@ -81,8 +82,8 @@ export function Dialog({ title, close, children }: Props): JSX.Element {
         details?.addEventListener("toggle", () => reveal(details), { once: true });
       }}
     >
-      {/* A modal dialog hides the page's notes, also from screen readers. */}
-      <div class="sheet-note" role="status">
+      {/* A modal dialog covers the page's notes. */}
+      <div class="sheet-note">
         <Notes />
       </div>
       <div class="sheet-body">
@@ -103,6 +104,7 @@ export function Dialog({ title, close, children }: Props): JSX.Element {
       </div>
       <div ref={setFooter} class="actions sheet-foot" />
       <OwnMicrophone />
+      <LiveRelay />
     </dialog>
   );
 }

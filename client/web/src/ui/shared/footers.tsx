@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { text } from "../../text/text.ts";
-import { Footer } from "./dialog.tsx";
+import { Dialog, Footer } from "./dialog.tsx";
 
 /** SubmitFooter has the button that submits the form with the given ID, and a button to cancel if cancel is set. */
 export function SubmitFooter({ form, label, busy, cancel }: { form: string; label: string; busy: boolean; cancel?: () => void }): JSX.Element {
@@ -25,6 +25,16 @@ interface ConfirmProps {
   busy?: boolean;
   cancelLabel?: string;
   cancel: () => void;
+}
+
+/** Confirmation is a dialog that asks before an action that cannot be undone. */
+export function Confirmation({ lead, ...footer }: ConfirmProps & { lead: string }): JSX.Element {
+  return (
+    <Dialog title={footer.label} close={footer.cancel}>
+      <p>{lead}</p>
+      <ConfirmFooter danger {...footer} />
+    </Dialog>
+  );
 }
 
 /** ConfirmFooter has the two buttons of a dialog that asks for a confirmation. */

@@ -85,15 +85,25 @@ export function useLater<T>(wanted: boolean, load: () => Promise<T>): T | null {
   return part;
 }
 
-/** useCopy answers a function that copies a link. Where the browser does not let it, the link is shown. */
-export function useCopy(): (link: string) => Promise<void> {
+/** useAnnouncement gives words to screen readers when they appear, and again whenever subject changes. */
+export function useAnnouncement(words: string, subject: unknown = words): void {
+  const app = useApp();
+  useEffect(() => {
+    if (words === "") return undefined;
+    app.say(words);
+    return () => app.unsay(words);
+  }, [words === "", subject]);
+}
+
+/** useCopy returns a function that copies a link, or shows it if the browser forbids that. The note ends with the warning, if there is one. */
+export function useCopy(warning = ""): (link: string) => Promise<void> {
   const app = useApp();
   return async (link) => {
     try {
       await navigator.clipboard.writeText(link);
-      app.note(text.share.copied);
+      app.note(`${text.share.copied} ${warning}`.trim());
     } catch {
-      app.note(link); // then at least it can be read
+      app.note(`${link} ${warning}`.trim()); // then at least it can be read
     }
   };
 }
