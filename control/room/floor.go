@@ -13,7 +13,7 @@ var ErrFloorTaken = fmt.Errorf("another user has the floor: %w", ErrConflict)
 
 // Floor is who has the one open microphone of a room with a floor lock; empty: nobody, or there is no lock.
 func (s *State) Floor() rotunda.UserID {
-	if !s.Details.Policy.FloorLock {
+	if !s.locksFloor(s.Details) {
 		return ""
 	}
 	for u, p := range s.stage {
@@ -22,6 +22,13 @@ func (s *State) Floor() rotunda.UserID {
 		}
 	}
 	return ""
+}
+
+// locksFloor reports whether only one microphone may be open under the given details. The lock of the mode Rotating serves its turns, so it
+// does not apply while they are stopped.
+func (s *State) locksFloor(details Details) bool {
+	stopped := s.Phase == Live && s.Details.Mode == Rotating && details.Mode == Rotating && s.Rotation.Turn == 0
+	return details.Policy.FloorLock && !stopped
 }
 
 // onFloor reports whether p is unmuted and is not an interpreter.

@@ -109,7 +109,7 @@ func (s *State) checkHost() error {
 }
 
 func (s *State) checkFloor() error {
-	if s.Details.Policy.FloorLock {
+	if s.locksFloor(s.Details) {
 		var open []rotunda.UserID
 		for u, p := range s.stage {
 			if s.onFloor(p) {

@@ -22,7 +22,7 @@ type Policy struct {
 	SpeakersMax int    `json:"speakersMax" range:"1,100" doc:"The maximum number of users on stage, including the host." example:"20"`
 	CohostsMax  int    `json:"cohostsMax" range:"0,100" doc:"The maximum number of co-hosts." example:"4"`
 	Requests    Asking `json:"requests" enum:"everyone,list,invited,closed" doc:"Who may ask to speak." example:"everyone"`
-	FloorLock   bool   `json:"floorLock" doc:"Whether only one microphone may be open at a time." example:"false"`
+	FloorLock   bool   `json:"floorLock" doc:"Whether only one microphone may be open at a time. In the mode rotation, it applies only while turns run." example:"false"`
 	// MuteOnEntry: a new microphone session is muted, also of somebody who had unmuted an earlier one, unless it takes that
 	// one's place while it lasts: who changes over to another node goes on as they were. Whoever comes on
 	// stage is muted in any case.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/instant"
 )
 
 // Bounds of a turn, in seconds.
@@ -14,6 +15,9 @@ const (
 	turnMax   Seconds = 3600
 	warnUsual Seconds = 10 // before the end, where nothing else is said; at most half a turn
 )
+
+// turnGrace is how long a speaker who is away keeps their turn. It covers a reload or a move to another node.
+const turnGrace = 10 * time.Second
 
 // Rotation is how the people in the queue take turns, each in order and for the same time. Its zero value is none.
 type Rotation struct {
@@ -64,6 +68,9 @@ func (c Rotate) decide(d *draft) error {
 	if d.Phase != Live {
 		return ErrNotLive
 	}
+	if d.Details.Policy.FloorLock {
+		d.clearFloor() // the lock may have been suspended
+	}
 	if d.Rotation.Turn != turn || d.Rotation.Warn != warn {
 		d.emit(Event{Type: EventRotationStarted, Turn: turn, Warn: warn})
 	}
@@ -111,16 +118,29 @@ func (d *draft) rotate(before Mode) {
 	}
 }
 
-// nextTurn gives the first in the queue a turn where nobody has one and there is a place on stage.
+// nextTurn starts a turn if none is in progress and the stage has a place. Silenced users are skipped, and keep their place in the queue.
 func (d *draft) nextTurn() {
 	if d.Phase != Live || d.Rotation.Turn == 0 || d.Rotation.User != "" || d.queue.n == 0 || d.Raided() || d.place() != nil {
 		return
 	}
-	next := d.queue.first(1)[0]
-	d.emitAsNode(Event{
-		Type: EventTurn, User: next.User, Name: next.Name, SSRC: d.ssrc(next.User),
-		Until: d.now.Add(d.Rotation.Turn.Duration()),
-	})
+	for next := range d.queue.all() {
+		if !d.Silenced(next.User) {
+			d.emitAsNode(Event{Type: EventTurn, User: next.User, Name: next.Name, SSRC: d.ssrc(next.User), Until: d.now.Add(d.Rotation.Turn.Duration())})
+			return
+		}
+	}
+}
+
+// turnEnd returns when the current turn ends. That is before its time is up if the speaker is silenced or away.
+func (s *State) turnEnd() time.Time {
+	r := s.Rotation
+	if s.voices[r.User].silenced {
+		return r.Began
+	}
+	if away := s.stage[r.User].Away; !away.IsZero() {
+		return instant.Sooner(r.Until, away.Add(turnGrace))
+	}
+	return r.Until
 }
 
 // turnDue is when the speaker is to be warned or the turn is over; zero: nobody has a turn.
@@ -130,19 +150,23 @@ func (s *State) turnDue() time.Time {
 	case r.User == "":
 		return time.Time{}
 	case r.Warn > 0 && !r.Warned:
-		return r.Until.Add(-r.Warn.Duration())
+		return instant.Sooner(s.turnEnd(), r.Until.Add(-r.Warn.Duration()))
 	}
-	return r.Until
+	return s.turnEnd()
 }
 
 // turnOn does what turnDue waited for.
 func (d *draft) turnOn(now time.Time) {
-	r := d.Rotation
-	if r.Until.After(now) {
-		d.emitAsNode(Event{Type: EventTurnWarned, User: r.User})
+	if d.turnEnd().After(now) {
+		d.emitAsNode(Event{Type: EventTurnWarned, User: d.Rotation.User})
 		return
 	}
-	d.emitAsNode(Event{Type: EventTurnEnded, User: r.User})
+	d.emitAsNode(Event{Type: EventTurnEnded, User: d.Rotation.User})
+}
+
+// AwaitsTurnSpeaker reports whether no node has reported on the speaker since their turn began.
+func (s *State) AwaitsTurnSpeaker() bool {
+	return s.Rotation.User != "" && !s.stage[s.Rotation.User].heardOf()
 }
 
 func (s *State) applyRotationStarted(e Event) {
@@ -176,7 +200,7 @@ type TurnEnd string
 const (
 	TurnTime    TurnEnd = "time"    // its time was up
 	TurnSkipped TurnEnd = "skipped" // by the host or a co-host
-	TurnLeft    TurnEnd = "left"    // the speaker left the stage or got another role, or turns are no longer taken
+	TurnLeft    TurnEnd = "left"    // the speaker left, was silenced or got another role, or turns are no longer taken
 )
 
 // TurnOver says how long the turn lasted that e ended, over the time that it was given, extensions included, and how it
@@ -188,6 +212,7 @@ func TurnOver(before *State, e Event) (ratio float64, end TurnEnd, ok bool) {
 	}
 	end = TurnLeft
 	switch {
+	case e.Type == EventTurnEnded && e.User == r.User && e.By == "" && before.turnEnd().Before(r.Until): // silenced or away
 	case e.Type == EventTurnEnded && e.User == r.User && e.By == "":
 		end = TurnTime
 	case e.Type == EventTurnEnded && e.User == r.User:

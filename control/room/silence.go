@@ -10,8 +10,8 @@ import (
 // ErrSilenced is the ErrForbidden of a silenced user who tries to unmute.
 var ErrSilenced = fmt.Errorf("a moderator has silenced you: %w", ErrForbidden)
 
-// errRaid is the ErrLocked of a new guest during a raid.
-var errRaid = fmt.Errorf("new guests cannot join during a raid: %w", ErrLocked)
+// ErrRaid is the ErrLocked of a new guest during a raid.
+var ErrRaid = fmt.Errorf("new guests cannot join during a raid: %w", ErrLocked)
 
 // Unsilence lets User unmute again, after a Mute with Hold or during a raid. They stay muted until they do.
 type Unsilence struct{ User rotunda.UserID }
@@ -57,7 +57,7 @@ func (s *State) CheckRaid(u rotunda.UserID, guestSince, since time.Time) error {
 	case !s.raidExcludes(guestSince), !since.IsZero() && !since.After(s.RaidSince) && !s.removed.of(u).At.After(since):
 	case s.Role(u).OnStage(), s.queue.has(u), s.expects(u), s.awaitsOwner(u):
 	default:
-		return errRaid
+		return ErrRaid
 	}
 	return nil
 }

@@ -205,3 +205,16 @@ func TestBanHintsOutlastAnOccurrence(t *testing.T) {
 		t.Errorf("the queue is %+v, want only the identity from after the ban marked", queue)
 	}
 }
+
+func TestSilencedCallerGetsNoTurn(t *testing.T) {
+	s := castScene(t)
+	s.do("ada", DenyAll{}, EventDeniedAll)
+	s.do("ada", Rotate{Turn: 60}, EventRotationStarted)
+	s.do("xen", Request{}, EventRequested, EventTurn)
+	s.do("cole", Mute{User: "xen", Hold: true}, EventMuted)
+	s.do("node", Tick{}, EventTurnEnded)
+	s.do("xen", Request{}, EventRequested)
+	s.do("yul", Request{}, EventRequested, EventTurn)
+	s.do("ada", NextTurn{}, EventTurnEnded)
+	s.do("cole", Unsilence{"xen"}, EventUnsilenced, EventTurn)
+}

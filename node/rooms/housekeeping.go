@@ -136,6 +136,9 @@ func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 		n.absent, n.dead = away, nil
 		return cmds
 	}
+	if turn := r.state.Rotation; r.state.Home == r.cfg.Node && r.state.AwaitsTurnSpeaker() && now.Sub(turn.Began) >= absentAfter {
+		cmds = append(cmds, room.Absent{User: turn.User, Node: r.cfg.Node}) // they left while they were in the queue
+	}
 	for id := range nodes {
 		up, known := memberStatus(members, id)
 		if id == r.cfg.Node || up {
