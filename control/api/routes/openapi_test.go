@@ -37,7 +37,7 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 		"/v1/rooms/{room}/playback": "get post", "/v1/rooms/{room}/playback/summary": "get", "/v1/operator/sessions/{code}": "get",
 		"/v1/rooms/{room}/whep/{session}/playback": "post", "/v1/rooms/{room}/catch-up": "get", "/v1/rooms/{room}/recording/backfill": "post",
 		"/v1/rooms/{room}/events": "get", "/v1/rooms/{room}/rewind.opus": "get", "/v1/door": "get", "/v1/edges": "get", "/v1/edges/regions": "get", "/v1/regions": "get", "/v1/room-tokens": "post", "/v1/rooms/{room}/host-token": "post",
-		"/v1/rooms/{room}/recording": "delete get patch post", "/v1/rooms/{room}/recording/agreement": "delete post put", "/v1/rooms/{room}/recording.opus": "delete get", "/v1/rooms/{room}/recording.m4a": "get", "/v1/rooms/{room}/recording.vtt": "get",
+		"/v1/rooms/{room}/recording": "delete get patch post", "/v1/rooms/{room}/recording/agreement": "delete get post put", "/v1/rooms/{room}/recording.opus": "delete get", "/v1/rooms/{room}/recording.m4a": "get", "/v1/rooms/{room}/recording.vtt": "get",
 		"/v1/rooms/{room}/recording/transcript": "get", "/v1/rooms/{room}/recording/transcript.vtt": "get", "/v1/rooms/{room}/recording/transcript.txt": "get", "/v1/rooms/{room}/recording/transcript/{id}": "delete patch",
 		"/v1/rooms/{room}/recording/download-token": "post", "/v1/rooms/{room}/recording/files/{name}": "get",
 		"/v1/rooms/{room}/recording/tracks": "get", "/v1/rooms/{room}/recording/tracks/{user}": "get",

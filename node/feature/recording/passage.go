@@ -28,7 +28,9 @@ var errNoPassage = fmt.Errorf("%w: the passage is not in the recording", api.Err
 
 // sendPassage responds with a passage of a recording's MP3 file. It copies the frames, so a passage needs neither an encoder nor
 // space in the cache.
-func (a *routes) sendPassage(w http.ResponseWriter, r *http.Request, s *room.State, channel string, f RecordedFile, name string, p preview.Passage) error {
+func (a *routes) sendPassage(w http.ResponseWriter, r *http.Request, s *room.State, channel string, f RecordedFile, disposition, name string,
+	p preview.Passage,
+) error {
 	index, err := a.files.Index(r.Context(), s.ID, channel)
 	if err != nil {
 		return a.recordingError(s, err)
@@ -45,7 +47,7 @@ func (a *routes) sendPassage(w http.ResponseWriter, r *http.Request, s *room.Sta
 	}
 	f.ETag = store.Digest(f.ETag, from, tags.Length)
 	name = fmt.Sprintf("%s-%v%s", strings.TrimSuffix(name, string(FormatMP3)), from.Truncate(time.Second), FormatMP3)
-	a.sendContent(w, r, f, content, FormatMP3, "inline", name)
+	a.sendContent(w, r, f, content, FormatMP3, disposition, name)
 	return nil
 }
 

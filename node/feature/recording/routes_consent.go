@@ -24,9 +24,15 @@ func (a *routes) registerConsent() {
 		return in.Room, room.GiveConsent{WhilePublished: in.WhilePublished}
 	})
 	api.Register(a, api.Operation{
+		ID: "getAgreement", Method: http.MethodGet, Path: path, Tag: tag, Summary: "Get the caller's consent",
+		About:      "Reports whether the caller has consent to withdraw, even if they are banned.",
+		NeedsToken: true, Purpose: api.ForWithdrawal, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
+	}, a.getAgreement)
+	api.Register(a, api.Operation{
 		ID: "refuseRecording", Storage: api.Unbudgeted, Method: http.MethodDelete, Path: path, Tag: tag, Summary: "Withdraw consent",
 		About: "Deletes all of the caller's audio from the recording within a minute, even if the room has ended or the caller is " +
-			"banned. Backups keep the audio until they are deleted. This is the only route that accepts a withdrawal token; with " +
+			"banned. Backups keep the audio until they are deleted. Only this path accepts a withdrawal token; with " +
 			"that token, the response omits the content of a private room.",
 		NeedsToken: true, Purpose: api.ForWithdrawal, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
@@ -48,6 +54,23 @@ type consentCall struct {
 type agreementKey struct {
 	Token   string    `json:"token" doc:"The withdrawal token." example:"withdraw.g_7h2k9m4p.N4QZ7TQK2M5XW3RJ6VYH2LCE7A"`
 	Expires time.Time `json:"expires" doc:"The token is valid at least until this time, unless the recording is deleted." example:"2026-12-23T12:00:00Z"`
+}
+
+type agreement struct {
+	Agreed bool `json:"agreed" doc:"Whether the caller has consented to the room's recording." example:"true"`
+}
+
+func (a *routes) getAgreement(ctx context.Context, in *api.RoomCall) (*api.BodyOf[agreement], error) {
+	id := rotunda.RoomID(in.Room)
+	who, _, err := a.RoomActor(ctx, api.ClaimsOf(ctx), id)
+	if err != nil {
+		return nil, err
+	}
+	s, err := a.cfg.Control.Get(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	return &api.BodyOf[agreement]{Body: agreement{s.HasConsented(who.User)}}, nil
 }
 
 func (a *routes) createWithdrawalToken(ctx context.Context, in *api.RoomCall) (*api.BodyOf[agreementKey], error) {

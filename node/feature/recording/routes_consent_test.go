@@ -157,6 +157,11 @@ func TestRecordingFiles(t *testing.T) {
 	if h.Get("Content-Disposition") != `inline; filename="Ebbe & Flut.opus"; filename*=utf-8''Ebbe%20&%20Fl%C3%BCt.opus` || h.Get("ETag") != `"abc"` || h.Get("Last-Modified") != "" {
 		t.Errorf("got headers %v, want the file name and ETag, and no Last-Modified", h)
 	}
+	for _, file := range []string{".opus", ".m4a", "/files/talk.opus"} {
+		if got := n.Want(200, "GET", path+"/recording"+file+"?download=true", "", "").Header.Get("Content-Disposition"); !strings.HasPrefix(got, "attachment;") {
+			t.Errorf("%s with download: Content-Disposition = %q, want an attachment", file, got)
+		}
+	}
 	fake.file = ""
 	if a := n.Want(404, "GET", path+"/recording.opus", "", ""); !strings.Contains(a.Raw, "no speaker who agreed") {
 		t.Errorf("without consent: got %s, want an explanation that no speaker agreed", a.Raw)
@@ -244,6 +249,24 @@ func TestOnlyTheOwnerGetsTracks(t *testing.T) {
 		h := n.Want(status, "GET", file+"?token="+link, "", "").Header
 		if got := h.Get("Content-Disposition"); status == http.StatusOK && !strings.HasPrefix(got, "attachment; filename") {
 			t.Errorf("Content-Disposition = %q, want an attachment", got)
+		}
+	}
+}
+
+// The page offers a banned user the withdrawal only if they have consented, and they cannot read the room to learn that.
+func TestBannedUserReadsOwnConsent(t *testing.T) {
+	n, _, path := recordedRoom(t, nil)
+	ada := apitest.Bearer(t, "ada", nil)
+	for user, agreed := range map[rotunda.UserID]bool{"xen": true, "yul": false} {
+		own := apitest.Bearer(t, user, nil)
+		n.Want(200, "POST", path+"/requests", own, "")
+		n.Want(200, "POST", path+"/requests/"+string(user)+"/approve", ada, "")
+		if agreed {
+			n.Want(200, "PUT", path+"/recording/agreement", own, "")
+		}
+		n.Want(200, "DELETE", path+"/participants/"+string(user), ada, `{"ban":true}`)
+		if a := n.Want(200, "GET", path+"/recording/agreement", own, ""); strings.Contains(a.Raw, "true") != agreed {
+			t.Errorf("%s: got %s, want agreed %t", user, a.Raw, agreed)
 		}
 	}
 }

@@ -45,9 +45,9 @@ func (a *routes) registerDownloads() {
 			Edge: api.Redirect, Tokens: api.RoomTokens, Audit: api.AuditDownload,
 		}
 	}
-	as := func(format AudioFormat) func(context.Context, *recordingCall) (api.Stream, error) {
-		return func(ctx context.Context, in *recordingCall) (api.Stream, error) {
-			return a.download(ctx, in.Room, in.Lang, format)
+	as := func(format AudioFormat) func(context.Context, *audioCall) (api.Stream, error) {
+		return func(ctx context.Context, in *audioCall) (api.Stream, error) {
+			return a.download(ctx, in.Room, in.Lang, format, in.Download)
 		}
 	}
 	api.RegisterStream(a, file("getRecording", root+".opus", "Download a recording",
@@ -60,7 +60,7 @@ func (a *routes) registerDownloads() {
 		"For programs that name a download after its URL. Only the extension matters: .opus, .m4a, or .mp3 where ffmpeg is installed. Otherwise like recording.opus.",
 		"audio/ogg", "audio/mp4", "audio/mpeg"),
 		func(ctx context.Context, in *recordingFileCall) (api.Stream, error) {
-			return a.download(ctx, in.Room, in.Lang, AudioFormat(path.Ext(in.Name)))
+			return a.download(ctx, in.Room, in.Lang, AudioFormat(path.Ext(in.Name)), in.Download)
 		})
 	api.Register(a, api.Operation{
 		ID: "createDownloadToken", Storage: api.Unbudgeted, Method: http.MethodPost, Path: root + "/download-token", Tag: "Recording", Summary: "Get a download token",
@@ -72,6 +72,14 @@ func (a *routes) registerDownloads() {
 }
 
 type (
+	audioCall struct {
+		Room        string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
+		Token       string `query:"token" doc:"A download token or a bearer token, for players that send no headers."`
+		Edition     string `query:"edition" maxLength:"20" example:"2" doc:"An arbitrary cache-busting value. Change it after editing the recording."`
+		Lang        string `query:"lang" example:"es" doc:"Selects one of the interpretation channels in the recording's index, instead of the original audio."`
+		Download    bool   `query:"download" doc:"Makes a browser save the file instead of playing it, also from a link on another origin."`
+		IfNoneMatch string `header:"If-None-Match" doc:"The ETag of a cached copy. The response is 304 if that copy is current."`
+	}
 	recordingFileCall struct {
 		Room        string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		Name        string `path:"name" maxLength:"255" example:"2026-11-23-tides-k3v9q7m2x4ab.mp3" doc:"Any file name with the extension of the format."`
@@ -80,6 +88,7 @@ type (
 		End         string `query:"end" example:"1795435932" doc:"The end of the passage."`
 		Token       string `query:"token" doc:"A download token or a bearer token, for players that send no headers."`
 		Lang        string `query:"lang" example:"es" doc:"Selects an interpretation channel, one of the languages in the recording's index. By default, the original audio is used."`
+		Download    bool   `query:"download" doc:"Makes a browser save the file instead of playing it, also from a link on another origin."`
 		IfNoneMatch string `header:"If-None-Match" doc:"The ETag of a cached copy. The response is 304 if that copy is current."`
 	}
 	downloadCall struct {
@@ -91,7 +100,7 @@ type (
 	}
 )
 
-func (a *routes) download(ctx context.Context, id, language string, format AudioFormat) (api.Stream, error) {
+func (a *routes) download(ctx context.Context, id, language string, format AudioFormat, save bool) (api.Stream, error) {
 	s, err := a.Playable(ctx, rotunda.RoomID(id))
 	if err != nil {
 		return nil, err
@@ -103,10 +112,14 @@ func (a *routes) download(ctx context.Context, id, language string, format Audio
 	if err != nil {
 		return nil, err
 	}
+	disposition := "inline"
+	if save {
+		disposition = "attachment"
+	}
 	who, _ := api.OptionalClaims(ctx)
 	rule := untilWithdrawal(s, func(now *room.State) error { return a.mayPlay(now, who) })
 	return a.Download(s, access.Download, rule, func(w http.ResponseWriter, r *http.Request) error {
-		return a.serveFile(w, r, s, channel, format)
+		return a.serveFile(w, r, s, channel, format, disposition)
 	}), nil
 }
 
@@ -137,7 +150,7 @@ func withdrawn(before, after *room.State) bool {
 	return false
 }
 
-func (a *routes) serveFile(w http.ResponseWriter, r *http.Request, s *room.State, channel string, format AudioFormat) error {
+func (a *routes) serveFile(w http.ResponseWriter, r *http.Request, s *room.State, channel string, format AudioFormat, disposition string) error {
 	if index, err := a.files.Index(r.Context(), s.ID, channel); err != nil {
 		return a.recordingError(s, err)
 	} else if index.OnlyGaps() { // a podcast app would keep the silence
@@ -155,9 +168,9 @@ func (a *routes) serveFile(w http.ResponseWriter, r *http.Request, s *room.State
 	}
 	if passage, ok := preview.PassageOf(r.URL.Query()); ok && format == FormatMP3 {
 		defer f.File.Close()
-		return a.sendPassage(w, r, s, channel, f, name, passage)
+		return a.sendPassage(w, r, s, channel, f, disposition, name, passage)
 	}
-	return a.sendFile(w, r, f, format, "inline", name, a.episodeMeter(r, s, format))
+	return a.sendFile(w, r, f, format, disposition, name, a.episodeMeter(r, s, format))
 }
 
 // sendFile responds with a file or a range of it, and closes the file. meter may be nil.

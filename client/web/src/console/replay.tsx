@@ -31,7 +31,7 @@ export function Replay({ room }: { room: string }): JSX.Element {
       {url ? (
         <>
           <audio src={url} controls autoplay aria-label="The replay" onError={fail} />
-          <a class="plain" href={url} download target="_blank" rel="noopener">
+          <a class="plain" href={`${url}&download=true`} download target="_blank" rel="noopener">
             Download
           </a>
         </>

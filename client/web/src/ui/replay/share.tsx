@@ -4,6 +4,7 @@ import { Dialog } from "../shared/dialog.tsx";
 import { useCopy } from "../shared/hooks.ts";
 import { Copy, Share } from "../shared/icons.tsx";
 import { MenuItem } from "../shared/menu-item.tsx";
+import { FileLink } from "./file-link.tsx";
 import { Brackets, Download } from "./icons.ts";
 
 interface Props {
@@ -38,13 +39,13 @@ export function ShareSheet({ title, url, moment, opus, mp3, choosePassage, close
   );
 }
 
-/** DownloadLink links to an audio file. It renders nothing without a URL. */
+/** DownloadLink links to an audio file. It renders nothing without a URL, which always has a query. */
 export function DownloadLink({ url, format }: { url: string | null; format: "MP3" | "Opus" }): JSX.Element | null {
   if (!url) return null;
   return (
-    <a class="plain" href={url} download>
+    <FileLink look="plain" url={`${url}&download=true`}>
       <Download />
       {text.replay.download({ format })}
-    </a>
+    </FileLink>
   );
 }

@@ -6,6 +6,7 @@ import { localName } from "../../text/language-name.ts";
 import { text } from "../../text/text.ts";
 import { useApp } from "../shared/hooks.ts";
 import { useDownloadToken } from "./download-token.ts";
+import { FileLink } from "./file-link.tsx";
 
 interface Track {
   user: string;
@@ -41,10 +42,10 @@ function TrackList({ session, room, recorded }: { session: Session; room: string
     <ul>
       {tracks.map(({ user, name, language }) => (
         <li key={user}>
-          <a class="link" href={app.apiIn(room).track(room, user, token)} download>
+          <FileLink url={app.apiIn(room).track(room, user, token)}>
             <bdi translate={false}>{name || text.roles.speaker}</bdi>
             {language && ` (${localName(language)})`}
-          </a>
+          </FileLink>
         </li>
       ))}
     </ul>
