@@ -19,6 +19,7 @@ type (
 	doorBody struct {
 		Guests     bool            `json:"guests" doc:"Whether users can join as guests by giving a name."`
 		SignIn     bool            `json:"signIn" doc:"Whether users can sign in at /v1/sign-in."`
+		SignOutURL string          `json:"signOutUrl,omitempty" format:"uri" example:"https://id.example.org/logout" doc:"The identity provider's logout page."`
 		Create     api.Creator     `json:"create" enum:"everyone,backend,accounts,scope" doc:"Who can create rooms: anyone with a token (everyone), tokens that the operator or a backend has signed (backend), signed-in users (accounts), or only tokens issued with the room:create scope (scope)."`
 		Visibility room.Visibility `json:"visibility" enum:"public,unlisted,private" example:"public" doc:"The default visibility of new rooms."`
 		Record     bool            `json:"record" doc:"Whether hosts may record their rooms."`
@@ -62,6 +63,7 @@ func (a *routes) registerMesh() {
 	}, func(context.Context, *struct{}) (*api.BodyOf[doorBody], error) {
 		door := doorBody{Guests: a.cfg.Signer != nil && a.cfg.Guests, SignIn: a.cfg.SignIn != nil, Create: a.cfg.Creator, Record: a.CheckRecording() == nil,
 			Visibility: cmp.Or(a.cfg.Visibility, room.Public), PublicURL: a.cfg.PublicURL, Origins: a.Links().Origins()}
+		door.SignOutURL = a.cfg.SignIn.LogoutURL()
 		door.Quality, door.QualityMax = a.cfg.Quality.Apply(""), a.cfg.Quality.Ceiling()
 		door.RecordingKeep = int64(a.Offers().RecordingKeep().Period / time.Second)
 		door.KeepsPublished = a.Offers().Recording.KeepsPublished()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -25,6 +26,7 @@ const (
 type metadata struct {
 	Issuer      string   `json:"issuer"`
 	KeysURL     string   `json:"jwks_uri"`
+	LogoutURL   string   `json:"end_session_endpoint"`
 	Algorithms  []string `json:"id_token_signing_alg_values_supported"`
 	AuthMethods []string `json:"token_endpoint_auth_methods_supported"`
 }
@@ -123,6 +125,28 @@ func (d *discovered) authorizationURL(f flow, reauthenticate bool) string {
 		options = append(options, oauth2.SetAuthURLParam("prompt", "login"))
 	}
 	return d.oauth.AuthCodeURL(f.state(), options...)
+}
+
+// LogoutURL returns the page at which a user ends their session at the provider (OpenID Connect RP-Initiated Logout §2). It returns "" if
+// p is nil, the provider has none, or discovery has not succeeded yet. It does not contact the provider. The URL has no return address,
+// because providers refuse one that is not registered.
+func (p *Provider) LogoutURL() string {
+	if p == nil {
+		return ""
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.discovered == nil {
+		return ""
+	}
+	u, err := url.Parse(p.discovered.LogoutURL)
+	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" {
+		return ""
+	}
+	query := u.Query()
+	query.Set("client_id", p.cfg.ClientID)
+	u.RawQuery = query.Encode()
+	return u.String()
 }
 
 // checkRedirect follows the redirects of a GET request within one host, unless they give up TLS.

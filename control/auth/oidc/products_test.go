@@ -209,3 +209,16 @@ func TestReauthentication(t *testing.T) {
 		}
 	}
 }
+
+func TestLogoutURL(t *testing.T) {
+	for endpoint, want := range map[string]string{
+		"https://id.example/logout?realm=a": "https://id.example/logout?client_id=" + url.QueryEscape(oidctest.ClientID) + "&realm=a",
+		"":                                  "",
+		"javascript:alert(1)":               "",
+	} {
+		s := newSite(t, oidctest.Product{Logout: endpoint}, nil)
+		if _, err := s.signIn(); err != nil || s.p.LogoutURL() != want {
+			t.Errorf("endpoint %q: LogoutURL = %q, %v, want %q", endpoint, s.p.LogoutURL(), err, want)
+		}
+	}
+}

@@ -239,7 +239,7 @@ func (s *Issuer) discovery(w http.ResponseWriter, _ *http.Request) {
 	}
 	answer(w, http.StatusOK, map[string]any{
 		"issuer": s.name(), "authorization_endpoint": s.URL + "/authorize", "token_endpoint": s.URL + "/token", "jwks_uri": s.URL + "/keys", "userinfo_endpoint": s.URL + "/userinfo",
-		"response_types_supported": []string{"code"}, "subject_types_supported": []string{"public"},
+		"response_types_supported": []string{"code"}, "subject_types_supported": []string{"public"}, "end_session_endpoint": s.product.Logout,
 		"id_token_signing_alg_values_supported": algs, "token_endpoint_auth_methods_supported": s.product.AuthMethods,
 	})
 }

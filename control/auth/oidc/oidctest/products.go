@@ -9,6 +9,7 @@ type Product struct {
 	Path        string   // of the URL that an operator configures
 	IssuerPath  string   // of the issuer in the metadata and in tokens
 	MovedTo     string   // discovery redirects to this path
+	Logout      string   // the end_session_endpoint in the metadata
 	AuthMethods []string // nil: not listed, and both methods work
 
 	Claims map[string]any // added to the ID token, which then has no other names
