@@ -131,3 +131,12 @@ func TestDescribe(t *testing.T) {
 		t.Errorf("the oEmbed discovery link is missing in %s", got)
 	}
 }
+
+func TestPlayerSaysThatEmbeddingIsOff(t *testing.T) {
+	if got := get(newHandler(), "/embed/tides").Body.String(); !strings.Contains(got, english.Disabled) {
+		t.Errorf("without http.embed: got %s, want the cause", got)
+	}
+	if got := get(newHandler("*"), "/embed/unknown").Body.String(); !strings.Contains(got, english.Unavailable) {
+		t.Errorf("for an unknown room: got %s, want that it is not available", got)
+	}
+}

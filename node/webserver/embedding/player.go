@@ -51,7 +51,11 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 // Refuse serves a player that says, in the visitor's language, that the room is unavailable. It reveals nothing about the room.
 func (s Server) Refuse(w http.ResponseWriter, r *http.Request, status int) {
 	language := acceptedLanguage(r.Header.Get("Accept-Language"))
-	s.respond(w, r, status, language, card{Status: wordsOf(language).Unavailable})
+	reason := wordsOf(language).Unavailable
+	if len(s.Pages) == 0 {
+		reason = wordsOf(language).Disabled
+	}
+	s.respond(w, r, status, language, card{Status: reason})
 }
 
 // accessOf returns the parameters of a request that grant access to a private room, or "".

@@ -29,11 +29,14 @@ type words struct {
 	Unsupported   string `json:"unsupported"`
 	GoLive        string `json:"-"`
 
-	Unavailable string `json:"-"`
-	Locked      string `json:"locked"`
-	Refused     string `json:"refused"`
-	Next        string `json:"next"`   // {} stands for a date and time
-	InLine      string `json:"inLine"` // {} stands for a position
+	Unavailable  string `json:"-"`
+	Disabled     string `json:"-"`
+	Locked       string `json:"locked"`
+	Refused      string `json:"refused"`
+	Next         string `json:"next"`   // {} stands for a date and time
+	InLine       string `json:"inLine"` // {} stands for a position
+	Retrying     string `json:"retrying"`
+	Disconnected string `json:"disconnected"`
 }
 
 // english is the fallback for languages without a translation.
@@ -44,10 +47,13 @@ var english = words{
 	"Current question and poll", "This browser cannot play the audio.",
 	"Skip to live",
 	"This room is not available. It may be private, or its link may be wrong.",
+	"This service does not allow embedding. Its operator can allow it with the setting http.embed.",
 	"The room is locked, so new listeners cannot join.",
 	"You cannot listen here. Open the room to learn why.",
 	"Next: {}",
 	"No place is free. You are number {} in line.",
+	"The replay could not be loaded. Trying again…",
+	"Cannot connect right now. Try again.",
 }
 
 // translations holds the labels in the web client's other languages, by primary language subtag.
@@ -60,10 +66,13 @@ var translations = map[string]words{
 		"Este navegador no puede reproducir el audio.",
 		"Volver al directo",
 		"Esta sala no está disponible. Puede que sea privada o que el enlace sea incorrecto.",
+		"Este servicio no permite insertar salas. Su operador puede permitirlo con el ajuste http.embed.",
 		"La sala está cerrada y no admite nuevos oyentes.",
 		"No puedes escuchar aquí. Ve a la sala para saber por qué.",
 		"Próxima: {}",
 		"No hay plazas libres. Eres el número {} de la cola.",
+		"No se pudo cargar la grabación. Reintentando…",
+		"No se puede conectar ahora. Inténtalo de nuevo.",
 	},
 	"pt": {
 		"Ouvir", "Pausar", "Conectando…", "Reconectando…", "Com alguns segundos de atraso", "bot", "Bots que recebem cada voz separadamente:",
@@ -72,10 +81,13 @@ var translations = map[string]words{
 		"Áudio original", "Nenhum intérprete no ar", "Pergunta e enquete atuais", "Este navegador não consegue reproduzir o áudio.",
 		"Voltar ao vivo",
 		"Esta sala não está disponível. Ela pode ser privada, ou o link pode estar errado.",
+		"Este serviço não permite incorporar salas. O operador pode permitir com a configuração http.embed.",
 		"A sala está trancada e não aceita novos ouvintes.",
 		"Você não pode ouvir aqui. Vá para a sala para saber o motivo.",
 		"Próxima: {}",
 		"Não há vagas. Você é o número {} da fila.",
+		"Não foi possível carregar a gravação. Tentando novamente…",
+		"Não é possível conectar agora. Tente novamente.",
 	},
 	"fr": {
 		"Écouter", "Mettre en pause", "Connexion…", "Reconnexion…", "Avec quelques secondes de retard", "robot",
@@ -85,10 +97,13 @@ var translations = map[string]words{
 		"Question et sondage en cours", "Ce navigateur ne peut pas lire l’audio.",
 		"Revenir au direct",
 		"Ce salon n’est pas disponible. Il est peut-être privé, ou son lien est incorrect.",
+		"Ce service n’autorise pas l’intégration. Son opérateur peut l’autoriser avec le réglage http.embed.",
 		"Le salon est verrouillé et n’accepte plus de nouveaux auditeurs.",
 		"Vous ne pouvez pas écouter ici. Ouvrez le salon pour savoir pourquoi.",
 		"Prochain\u00a0: {}",
 		"Aucune place n’est libre. Vous êtes numéro {} dans la file.",
+		"Impossible de charger la rediffusion. Nouvel essai…",
+		"Connexion impossible pour le moment. Réessayez.",
 	},
 	"id": {
 		"Dengarkan", "Jeda", "Menghubungkan…", "Menghubungkan ulang…", "Tertinggal beberapa detik", "bot",
@@ -97,10 +112,13 @@ var translations = map[string]words{
 		"Audio asli", "Tidak ada juru bahasa aktif", "Pertanyaan dan jajak pendapat saat ini", "Browser ini tidak dapat memutar audio.",
 		"Kembali ke siaran langsung",
 		"Ruang ini tidak tersedia. Mungkin ruangnya privat, atau tautannya salah.",
+		"Layanan ini tidak mengizinkan penyematan. Operatornya dapat mengizinkannya dengan setelan http.embed.",
 		"Ruang terkunci, jadi pendengar baru tidak dapat bergabung.",
 		"Anda tidak dapat mendengarkan di sini. Buka ruang untuk mengetahui alasannya.",
 		"Berikutnya: {}",
 		"Tidak ada tempat kosong. Anda di urutan {} dalam antrean.",
+		"Rekaman tidak dapat dimuat. Mencoba lagi…",
+		"Tidak dapat terhubung saat ini. Coba lagi.",
 	},
 	"ar": {
 		"استمع", "إيقاف مؤقت", "جارٍ الاتصال…", "إعادة الاتصال…", "متأخر بضع ثوانٍ", "روبوت", "روبوتات تتلقى كل صوت على حدة:",
@@ -109,10 +127,13 @@ var translations = map[string]words{
 		"السؤال والاستطلاع الحاليان", "لا يستطيع هذا المتصفح تشغيل الصوت.",
 		"عد إلى البث المباشر",
 		"هذه الغرفة غير متاحة. قد تكون خاصة، أو قد يكون رابطها غير صحيح.",
+		"لا تسمح هذه الخدمة بالتضمين. يمكن لمشغّلها السماح به عبر الإعداد http.embed.",
 		"الغرفة مقفلة، لذا لا يمكن لمستمعين جدد الانضمام.",
 		"لا يمكنك الاستماع هنا. افتح الغرفة لمعرفة السبب.",
 		"الموعد التالي: {}",
 		"لا يوجد مكان شاغر. رقمك في قائمة الانتظار {}.",
+		"تعذّر تحميل التسجيل. جارٍ إعادة المحاولة…",
+		"تعذّر الاتصال الآن. حاول مرة أخرى.",
 	},
 	"hi": {
 		"सुनें", "रोकें", "जुड़ रहा है…", "फिर जुड़ रहा है…", "कुछ सेकंड पीछे", "बॉट", "हर आवाज़ अलग-अलग पाने वाले बॉट:",
@@ -121,10 +142,13 @@ var translations = map[string]words{
 		"मौजूदा सवाल और पोल", "यह ब्राउज़र ऑडियो नहीं चला सकता।",
 		"लाइव पर लौटें",
 		"यह रूम उपलब्ध नहीं है। हो सकता है यह निजी हो, या इसका लिंक गलत हो।",
+		"यह सेवा एम्बेड करने की अनुमति नहीं देती। इसका संचालक http.embed सेटिंग से अनुमति दे सकता है।",
 		"रूम लॉक है, इसलिए नए श्रोता शामिल नहीं हो सकते।",
 		"आप यहाँ नहीं सुन सकते। कारण जानने के लिए रूम खोलें।",
 		"अगला: {}",
 		"कोई जगह खाली नहीं है। कतार में आपका नंबर {} है।",
+		"रिकॉर्डिंग लोड नहीं हो सकी। फिर कोशिश हो रही है…",
+		"अभी कनेक्ट नहीं हो पा रहा। फिर कोशिश करें।",
 	},
 }
 
