@@ -37,7 +37,7 @@ type problem struct {
 	Title  string              `json:"title" example:"You may not do that here" doc:"A human-readable summary of the error type."`
 	Status int                 `json:"status" example:"403" doc:"The HTTP status code."`
 	Detail string              `json:"detail,omitempty" example:"approve as listener: not allowed" doc:"An explanation of this occurrence of the error."`
-	Errors []fieldProblem      `json:"errors,omitempty" doc:"The first 10 validation errors, for individual parts of the request."`
+	Errors []fieldProblem      `json:"errors,omitempty" doc:"The first 10 validation errors, for individual parts of the request, or the cause of a refusal."`
 	Edges  []ranking.EdgeEntry `json:"edges,omitempty" doc:"For the type elsewhere: the nodes to try instead, best first."`
 	// Regions is no secret of the room: any node of the mesh can read it in the log (ADR 19).
 	Regions []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"For the types elsewhere and regions-away: the regions that the room is restricted to."`
@@ -59,10 +59,10 @@ type meshBan struct {
 type fieldProblem struct {
 	Location string `json:"location,omitempty" example:"body.title" doc:"The location of the error in the request."`
 	Message  string `json:"message" example:"expected length <= 120" doc:"A description of the error."`
-	Code     string `json:"code,omitempty" enum:"too-long,blank,not-a-link" doc:"A machine-readable code for what is wrong with user-written text."`
+	Code     string `json:"code,omitempty" enum:"too-long,blank,not-a-link,floor-taken,silenced,raid,locked" doc:"A machine-readable cause. More may be added."`
 }
 
-// codeOf is what is wrong with a text that somebody has written; "" where something else is.
+// codeOf returns the cause of an error whose problem type has several, or "".
 func codeOf(err error) string {
 	switch {
 	case errors.Is(err, sanitize.ErrLong):
@@ -71,6 +71,14 @@ func codeOf(err error) string {
 		return "blank"
 	case errors.Is(err, room.ErrNotALink):
 		return "not-a-link"
+	case errors.Is(err, room.ErrFloorTaken):
+		return "floor-taken"
+	case errors.Is(err, room.ErrSilenced):
+		return "silenced"
+	case errors.Is(err, room.ErrRaid): // it wraps ErrLocked
+		return "raid"
+	case errors.Is(err, room.ErrLocked):
+		return "locked"
 	}
 	return ""
 }
@@ -138,6 +146,7 @@ var (
 	errMethod      = errors.New("method not allowed")
 	errBody        = bodyError{}
 	errOutside     = new(control.Outside)
+	errRegionsAway = errors.New("no node in the room's regions is reachable")
 )
 
 // rule is a row of the error table.
@@ -149,6 +158,8 @@ type rule struct {
 	tell   bool          // the error's text is meant for the caller
 	retry  time.Duration // when to try again; 0: not said
 }
+
+var regionsAway = rule{err: errRegionsAway, status: 503, slug: "regions-away", title: "No node in this room's regions is reachable", retry: awayRetry}
 
 // rules is the core's error table; a Router adds the rows of its extensions. The first row whose error is wrapped counts, so the special stand before the general.
 var rules = []rule{
@@ -171,6 +182,7 @@ var rules = []rule{
 	{err: ErrNothingKept, status: 404, slug: "nothing-kept", title: "No audio is available for this room", tell: true},
 	{err: control.ErrNoFence, status: 403, slug: "fence-off", title: "This node has no region key and cannot restrict rooms to regions"},
 	{err: errOutside, status: 503, slug: "elsewhere", title: "This room is restricted to other regions; use a node there"},
+	regionsAway,
 	{err: ErrNoPath, status: 404, slug: "not-found", title: "Not found"},
 	{err: errMethod, status: 405, slug: "method-not-allowed", title: "Method not allowed"},
 	{err: errBody, status: 408, slug: "timeout", title: "Timed out reading the request body"},
@@ -239,6 +251,12 @@ var byStatus = map[int]rule{
 	415: {slug: "unsupported-media-type", title: "The request body must be JSON"},
 	422: {slug: "invalid", title: "The request is not valid"},
 	500: {slug: "internal", title: "Internal server error"},
+}
+
+// sessionProblems are the problem types that package whip writes itself, by status.
+var sessionProblems = map[int][]string{
+	400: {"malformed-fragment", "unreadable", "empty"}, 403: {"not-yours"}, 404: {"unknown-session"}, 412: {"precondition-failed"}, 413: {"too-large"},
+	415: {"media-type"}, 422: {"offer"}, 428: {"precondition-required"}, 503: {"busy"},
 }
 
 // problemOf finds err's problem. known is false for errors that stand in no table: they are ours to mend, are told to

@@ -2,15 +2,19 @@ package api
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
 	"rotunda"
 	"rotunda/control/api/apitest"
 	"rotunda/control/api/ranking"
+	"rotunda/control/room"
 )
 
 // What is our own fault is said to nobody, and logged.
@@ -78,6 +82,30 @@ func TestRedirectElsewhere(t *testing.T) {
 		}
 		if body := w.Body.String(); c.location == "" && (w.Code != http.StatusServiceUnavailable || !strings.Contains(body, "problem:elsewhere") || !strings.Contains(body, "lost.example")) {
 			t.Errorf("%s with %q: %d %s, want the problem elsewhere with edges", c.path, c.header, w.Code, body)
+		}
+	}
+}
+
+// Clients choose their message by the code, because one problem type has several causes.
+func TestRefusalsNameTheirCause(t *testing.T) {
+	for code, err := range map[string]error{"floor-taken": room.ErrFloorTaken, "silenced": room.ErrSilenced, "raid": room.ErrRaid, "locked": room.ErrLocked} {
+		if p, _ := problemOf(rules, fmt.Errorf("unmute: %w", err)); len(p.Errors) != 1 || p.Errors[0].Code != code {
+			t.Errorf("%v: got %+v, want the code %s", err, p.Errors, code)
+		}
+	}
+}
+
+// The page is checked against the OpenAPI document, so that must list the types that package whip writes.
+func TestSessionProblemsAreDocumented(t *testing.T) {
+	source, err1 := os.ReadFile("../../node/media/whip/whip.go")
+	document, err2 := os.ReadFile(apitest.DocumentFile())
+	found := regexp.MustCompile(`problem\(w, http\.\w+, "([a-z-]+)"`).FindAllSubmatch(source, -1)
+	if err := errors.Join(err1, err2); err != nil || len(found) == 0 {
+		t.Fatalf("found %d types: %v", len(found), err)
+	}
+	for _, match := range found {
+		if !regexp.MustCompile(`Types:[a-z, -]* ` + string(match[1]) + `[,.]`).Match(document) {
+			t.Errorf("the OpenAPI document lacks the type %s; add it to sessionProblems", match[1])
 		}
 	}
 }

@@ -83,7 +83,7 @@ func (x *exchange) redirectInto(regions rotunda.Fence) error {
 func (a *Router) outside(ctx context.Context, f rotunda.Fence) *problem {
 	edges := a.ElsewhereIn(f, rand.Int(), TargetsOf(ctx))
 	if len(edges) == 0 {
-		p := rule{slug: "regions-away", title: "No node in this room's regions is reachable", retry: awayRetry}.problem(http.StatusServiceUnavailable)
+		p := regionsAway.problem(regionsAway.status)
 		p.Regions = f
 		return p
 	}

@@ -18,6 +18,7 @@ import (
 	"rotunda/control/api/feed"
 	"rotunda/control/live"
 	"rotunda/control/room"
+	"rotunda/control/sanitize"
 )
 
 // Register adds an operation to the table of routes and to the OpenAPI document. handle receives the decoded request.
@@ -142,7 +143,11 @@ func asProblem(ctx huma.Context, _ string, v any) (any, error) {
 	}
 	for _, d := range e.Errors[:min(len(e.Errors), fieldProblemsMax)] {
 		if d != nil {
-			p.Errors = append(p.Errors, fieldProblem{Location: d.Location, Message: withExample(d.Message)})
+			field := fieldProblem{Location: d.Location, Message: withExample(d.Message)}
+			if strings.HasPrefix(d.Message, "expected length <=") {
+				field.Code = codeOf(sanitize.ErrLong)
+			}
+			p.Errors = append(p.Errors, field)
 		}
 	}
 	if len(p.Errors) > 0 {
@@ -190,6 +195,9 @@ func (a *Router) refusals(op Operation, in reflect.Type) map[string]*huma.Respon
 		}
 		if r, ok := byStatus[code]; ok && !slices.Contains(slugs, r.slug) {
 			slugs = append(slugs, r.slug)
+		}
+		if strings.Contains(op.Path, "/whip") || strings.Contains(op.Path, "/whep") {
+			slugs = append(slugs, sessionProblems[code]...)
 		}
 		responses[strconv.Itoa(code)] = &huma.Response{
 			Description: http.StatusText(code) + ". Types: " + strings.Join(slugs, ", ") + ".",
