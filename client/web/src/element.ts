@@ -7,6 +7,7 @@ class RotundaRoom extends HTMLElement {
 
   attributeChangedCallback(): void {
     const link = new URL(this.getAttribute("src") ?? "", location.href);
+    link.pathname = link.pathname.replace(/^\/embed\//i, "/r/"); // the iframe's URL names the same room
     const { room, invitation, token } = placeOf(link.href);
     if (room === null) {
       this.replaceChildren(); // not a room link
@@ -14,7 +15,7 @@ class RotundaRoom extends HTMLElement {
     }
     const frame = document.createElement("iframe");
     const parameters = new URLSearchParams(isPrivate(room) ? { ...(invitation && { key: invitation }), ...(token && { token }) } : {});
-    if (this.getAttribute("media-session") === "false") parameters.set("media-session", "false");
+    if ((this.getAttribute("media-session") ?? link.searchParams.get("media-session")) === "false") parameters.set("media-session", "false");
     for (const name of ["lang", "t", "end"]) {
       const value = link.searchParams.get(name);
       if (value) parameters.set(name, value);

@@ -132,7 +132,7 @@ func guestName(name string) (string, error) {
 		err = sanitize.ErrBlank
 	}
 	if err != nil {
-		return "", fmt.Errorf("name: %w: %w: 1 to %d characters", room.ErrInvalid, err, sanitize.NameMax)
+		return "", room.FieldError{Field: "name", Err: fmt.Errorf("%w: 1 to %d characters", err, sanitize.NameMax)}
 	}
 	return name, nil
 }

@@ -3,7 +3,7 @@ import { Clock } from "../client/core/clock.ts";
 import { OperatorApi } from "../client/core/operator.ts";
 import { Problem } from "../client/core/problem.ts";
 import { Store } from "../client/core/store.ts";
-import { requireLogin } from "../client/room/identity.ts";
+import { accountPrefix, requireLogin } from "../client/room/identity.ts";
 import { sentence } from "./format.ts";
 
 /** The token is kept in session storage, so it survives a reload and is gone when the tab closes. */
@@ -34,7 +34,10 @@ const refusals: Record<string, string> = {
 
 /** explain describes a failed request. */
 export function explain(error: unknown): string {
-  return error instanceof Problem ? sentence(error.message) : "The node does not respond.";
+  if (!(error instanceof Problem)) return "The node does not respond.";
+  const limit = /expected length <= (\d+)/.exec(error.message)?.[1];
+  if (limit) return `The text is too long. Use at most ${limit} characters.`;
+  return sentence(error.message.replace(/: (invalid|not allowed)$/, "")); // the node appends the kind of error to its cause
 }
 
 /** tokenIn extracts a token from pasted text: a token, an Authorization header or a console link, possibly quoted or wrapped. */
@@ -52,6 +55,7 @@ export class ConsoleSession {
   readonly clock = new Clock();
   readonly api = this.#apiFor(() => this.state.value.token);
   readonly publicApi = new Api({ base: () => location.origin, own: location.origin, token: () => undefined });
+  #signOutUrl: string | undefined;
   #toastTimer: ReturnType<typeof setTimeout> | undefined;
 
   /** start resumes the tab's session, and signs in whenever the URL fragment carries credentials. */
@@ -61,6 +65,10 @@ export class ConsoleSession {
     } catch {
       // Storage is disabled, so there is no session to resume.
     }
+    void this.publicApi.door().then(
+      (door) => (this.#signOutUrl = door.signOutUrl),
+      () => undefined,
+    ); // the next sign-in still asks for a login
     addEventListener("hashchange", () => this.#readFragment());
     this.#readFragment();
   }
@@ -88,7 +96,9 @@ export class ConsoleSession {
     }
   }
 
+  /** signOut also opens the identity provider's logout page, if it has one. */
   signOut(): void {
+    if (this.user.user.startsWith(accountPrefix) && this.#signOutUrl) window.open(this.#signOutUrl, "_blank", "noopener");
     requireLogin();
     this.#setToken("", "");
   }

@@ -3,6 +3,7 @@ import { Api, roomPath, timeoutMs } from "./api.ts";
 import type { Routes } from "./calls.ts";
 import { query, segment } from "./calls.ts";
 import type { Page } from "./listing.ts";
+import { Problem } from "./problem.ts";
 import type { View } from "./view.ts";
 import { asView } from "./view.ts";
 
@@ -64,6 +65,8 @@ export class PageApi extends Api {
   }
 
   editProfile(change: Partial<Pick<OwnProfile, "name" | "bio" | "hidden" | "podcastEmail" | "podcastCategory" | "podcastExplicit">>): Promise<OwnProfile> {
+    // The API would delete the name, but the page shows one for every user.
+    if (change.name?.trim() === "") return Promise.reject(Object.assign(new Problem(422, "the name is blank", "invalid"), { code: "blank", field: "name" }));
     return this.request("PATCH", "/v1/profile", change);
   }
 

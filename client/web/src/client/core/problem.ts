@@ -30,7 +30,7 @@ export class Problem extends Error {
   readonly after: number;
   /** Why somebody is banned, in the host's words; "" where they gave none. */
   readonly reason: string;
-  /** The fault in a text that the user wrote: "too-long", "blank" or "not-a-link". It is "" for other errors. */
+  /** The cause, if the problem type has several, such as "too-long", "floor-taken" or "locked". Otherwise it is "". */
   readonly code: string;
   /** The member of the request's body that is invalid, such as "title", or "". */
   field = "";

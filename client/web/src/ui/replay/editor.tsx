@@ -14,6 +14,7 @@ import { ConfirmFooter } from "../shared/footers.tsx";
 import { Cross, Plus } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/links.ts";
 import { Keeping } from "./keeping.tsx";
+import { useApp, useStore } from "../shared/hooks.ts";
 
 /** Editor saves the owner's edits. save resolves after the recording has been reloaded, and reports whether the edit was saved. */
 export interface Editor {
@@ -117,6 +118,8 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
   const [publishedBefore] = useState(published);
   const review = recorded.uploads?.some(({ dropped }) => !dropped) && <p class="fine">{text.replay.uploadsNotice}</p>;
   const unlisted = view.visibility === "unlisted";
+  const guests = useStore(useApp().state).door?.guests; // podcast apps cannot sign in, so only a mesh with guests has feeds
+  const podcast = !unlisted && guests !== false;
   return (
     <section class="replay-panel edition" aria-label={says.access}>
       <label class="field">
@@ -131,19 +134,19 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
       {published && (
         <p class="soft fine">
           {unlisted ? text.replay.unlisted : text.replay.listed}{" "}
-          {!unlisted && (
+          {podcast && (
             <a class="link" href={`${origin}/feeds/${encodeURIComponent(session.me ?? "")}.xml`}>
               {says.feed}
             </a>
           )}
-          {!unlisted && !recorded.mp3 && ` ${text.hostPage.noMP3}`}
+          {podcast && !recorded.mp3 && ` ${text.hostPage.noMP3}`}
         </p>
       )}
       <Keeping session={session} recorded={recorded} />
       {published && !publishedBefore && <RecoveryOffer after="publishing" />}
       {asking && (
         <Dialog title={asking === "public" ? text.replay.publishTitle : text.replay.linkTitle} close={() => setAsking(null)}>
-          {asking === "public" && <p>{unlisted ? text.replay.unlisted : text.replay.publishLead}</p>}
+          {asking === "public" && <p>{unlisted ? text.replay.unlisted : podcast ? text.replay.publishLead : text.replay.listed}</p>}
           {asking === "link" && (view.visibility === "public" || view.wasPublic) && <p>{text.replay.linkLead}</p>}
           {asking === "public" && <Keeping session={session} recorded={recorded} />}
           {review}

@@ -15,6 +15,7 @@ import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useDraft } from "../shared/draft.ts";
 import { Confirmation } from "../shared/footers.tsx";
 import { useApp, useBusy } from "../shared/hooks.ts";
+import { FileLink } from "./file-link.tsx";
 import type { Playback } from "./playback.ts";
 import { type Row, TranscriptLines } from "./transcript-lines.tsx";
 
@@ -155,12 +156,8 @@ export function TranscriptPanel(props: Props): JSX.Element | null {
       {transcript.truncated && <p class="soft fine">{text.transcript.truncated}</p>}
       {download && (
         <div class="actions">
-          <a class="link" href={file(".txt")} download>
-            {text.transcript.text}
-          </a>
-          <a class="link" href={file(".vtt")} download>
-            {text.transcript.vtt}
-          </a>
+          <FileLink url={file(".txt")}>{text.transcript.text}</FileLink>
+          <FileLink url={file(".vtt")}>{text.transcript.vtt}</FileLink>
         </div>
       )}
       {editing && <LineEditor session={session} row={editing} lang={lang} saved={reload} close={() => setEditing(null)} />}

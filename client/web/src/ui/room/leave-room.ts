@@ -11,8 +11,11 @@ export function lowerHand(app: App, session: Session): void {
 
 /** leaveRoom stops the audio and tells the room. A user on stage goes to the lobby, because the room counts them as present while its page is open. */
 export function leaveRoom(app: App, session: Session): void {
+  const { view } = session.shown.value;
+  const { me } = session;
   lowerHand(app, session);
+  if (me && view?.rotation?.user === me) void app.attempt(() => session.api.setRole(me, "listener")); // the next turn starts at once
   session.leave();
-  if (onStage(session.role) && session.shown.value.view?.state === "live") app.go("/");
+  if (onStage(session.role) && view?.state === "live") app.go("/");
   app.say(text.announce.left);
 }

@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { Api } from "../../client/core/api.ts";
-import { linkOf } from "../../client/core/place.ts";
+import { isPrivate, linkOf } from "../../client/core/place.ts";
 import { Problem } from "../../client/core/problem.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
@@ -32,6 +32,8 @@ export function Withdraw({ session, room, removed }: { session: Session; room: s
   const [asking, setAsking] = useState(false);
   const copyLink = useCopyWithdrawal(session, room);
   const says = text.recording;
+  const { gone, meshBan } = session.shown.value;
+  const linkable = gone !== "banned" || (!meshBan && !isPrivate(room)); // the withdrawal itself is the only request that these bans allow
   const remove = async () => {
     if (!(await run(() => session.api.agree(false)))) return;
     setAsking(false);
@@ -42,9 +44,11 @@ export function Withdraw({ session, room, removed }: { session: Session; room: s
       <button type="button" class="plain" disabled={busy} onClick={() => setAsking(true)}>
         {says.takeOut}
       </button>
-      <button type="button" class="plain" disabled={busy} onClick={() => void run(copyLink)}>
-        {says.later}
-      </button>
+      {linkable && (
+        <button type="button" class="plain" disabled={busy} onClick={() => void run(copyLink)}>
+          {says.later}
+        </button>
+      )}
       {asking && (
         <Dialog title={says.removeTitle} close={() => setAsking(false)}>
           <p>{says.removeLead}</p>
@@ -56,9 +60,21 @@ export function Withdraw({ session, room, removed }: { session: Session; room: s
   );
 }
 
-/** WithdrawAfter is Withdraw for a room whose events are no longer followed, so it reports the result itself. */
-export function WithdrawAfter({ session, room }: { session: Session; room: string }): JSX.Element {
+/**
+ * WithdrawAfter is Withdraw for a room whose events are no longer followed, so it reports the result itself. A banned user may be unable
+ * to read the room, so it asks whether they have consented. If the node cannot say, the withdrawal is offered.
+ */
+export function WithdrawAfter({ session, room }: { session: Session; room: string }): JSX.Element | null {
   const [done, setDone] = useState(false);
+  const [offered, setOffered] = useState(session.shown.value.view !== null);
+  useEffect(() => {
+    if (offered) return;
+    session.api.send<{ agreed: boolean }>("GET", "/recording/agreement").then(
+      ({ agreed }) => setOffered(agreed),
+      (error: unknown) => setOffered(!(error instanceof Problem && ["unknown-room", "banned"].includes(error.slug))),
+    );
+  }, [session]);
+  if (!offered) return null;
   return (
     <div class="actions centred">
       {!done && <Withdraw session={session} room={room} removed={() => setDone(true)} />}
