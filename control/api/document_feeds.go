@@ -45,7 +45,7 @@ func roomEventsSchema(schemas huma.Registry) *huma.Schema {
 			of(reflect.TypeFor[feed.ToldBody](), "Reason"), false, "reason"),
 		event("Presence", "Listener counts, the roster and reactions.", object(
 			"{listeners, joined, reactions, roster, names, profiles, reactedBy, poorUplinks, limited, loud}. The last six are omitted when empty. "+
-				"A scheduled room also has waiting, unless it is 0: "+
+				"roster is a sample of the users who count as listeners. A scheduled room also has waiting, unless it is 0: "+
 				"the number of users who follow it with a token and are neither on stage nor bots. "+
 				"questions is the number of approved questions that are not answered yet. It is omitted if it is 0, and while the room is locked or not live. "+
 				"inLine is the number of listeners who are waiting for a place on a full node. It is omitted if it is 0. "+

@@ -14,7 +14,6 @@ import (
 	"rotunda/control/api/ranking"
 	"rotunda/control/auth/token"
 	"rotunda/control/live"
-	"rotunda/control/people"
 	"rotunda/control/room"
 )
 
@@ -32,8 +31,7 @@ func (a *Router) newFeeds() *feed.Server {
 
 // attendee is a person as Presence gets to know them.
 func (a *Router) attendee(c token.Claims) live.Attendee {
-	p, _ := a.cfg.People.Profile(c.User)
-	return live.Attendee{User: c.User, Name: c.Name, Avatar: people.PicturePath(p.Avatar), Bot: c.Bot, GuestSince: c.GuestCreated()}
+	return live.Attendee{User: c.User, Name: c.Name, Bot: c.Bot, GuestSince: c.GuestCreated()}
 }
 
 // Feeds returns the server of the node's event streams, through which a drain moves their clients.

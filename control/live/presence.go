@@ -44,15 +44,14 @@ type Presence interface {
 
 // Attendee is somebody who follows a room's events.
 type Attendee struct {
-	User   rotunda.UserID
-	Name   string
-	Avatar string // path of the picture; empty: none
-	Bot    bool   // the token has the claim "bot"
+	User rotunda.UserID
+	Name string
+	Bot  bool // the token has the claim "bot"
 
 	GuestSince time.Time // see room.Actor
 }
 
-// RosterQuery asks for those after After, at most Limit, whose name or words about themselves hold Search, in any case.
+// RosterQuery selects the user whose ID is Search, and the users whose name or bio contains it in any letter case.
 type RosterQuery struct {
 	After  rotunda.UserID // empty: from the first
 	Search string         // empty: everybody

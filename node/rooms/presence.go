@@ -168,7 +168,7 @@ func (rs *Rooms) Audience(ctx context.Context, id rotunda.RoomID) (Audience, err
 	if !known {
 		return Audience{}, fmt.Errorf("the room's home has not sent the listener count: %w", control.ErrUnavailable)
 	}
-	return Audience{Listeners: sum.Listeners, InLine: sum.InLine, HLS: sum.HLS, Peak: r.audience.Peak(), Totals: totals}, nil
+	return Audience{Listeners: sum.Listeners, InLine: sum.InLine, HLS: sum.HLS, Peak: max(sum.Listeners, r.audience.Peak()), Totals: totals}, nil
 }
 
 // SetQuestionCount sets this node's share of the number of unanswered questions that a room's followers receive. It has no effect

@@ -18,7 +18,7 @@ type (
 	rosterCall struct {
 		Room   string       `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		Role   rotunda.Role `query:"role" enum:"host,cohost,speaker,listener" example:"speaker" doc:"Only users with this role."`
-		Query  string       `query:"q" maxLength:"256" example:"ada" doc:"Only users whose name or bio contains this text, ignoring case."`
+		Query  string       `query:"q" maxLength:"256" example:"ada" doc:"Only the user with this ID, and users whose name or bio contains this text, ignoring case."`
 		Limit  int          `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
 		Cursor string       `query:"cursor" maxLength:"128" doc:"The nextCursor value from the previous page."`
 	}
@@ -126,7 +126,7 @@ func (a *routes) onStage(s *room.State, in *rosterCall) []rosterEntry {
 	var people []rosterEntry
 	for _, p := range s.Stage() {
 		said, _ := a.cfg.People.Profile(p.User)
-		if in.Role != rotunda.NoRole && p.Role != in.Role || !sanitize.Contains(in.Query, p.Name, said.Bio) {
+		if in.Role != rotunda.NoRole && p.Role != in.Role || string(p.User) != in.Query && !sanitize.Contains(in.Query, p.Name, said.Bio) {
 			continue
 		}
 		people = append(people, rosterEntry{

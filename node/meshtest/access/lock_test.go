@@ -19,7 +19,7 @@ func testOutsideALockedRoom(t *testing.T, m *meshtest.Mesh) {
 	ada := m.Nth(1).Guest("Ada")
 	id := ada.CreateTitledRoom("Behind a door")
 	bob, cyd := m.Nth(0).Guest("Bob"), m.Nth(0).Guest("Cyd")
-	bob.FollowEvents(id)
+	bob.Receive(id, 1)
 	until := func(feed meshtest.Feed, what string, want ...*meshtest.User) {
 		t.Helper()
 		feed.Until(what, func(event, data string) bool {
@@ -45,7 +45,12 @@ func testOutsideALockedRoom(t *testing.T, m *meshtest.Mesh) {
 		t.Errorf("%v are listed; Bob is %s, and Cyd, who is outside, %s", got, bob.ID(), cyd.ID())
 	}
 	ada.Do("DELETE", "/rooms/"+id+"/lock", nil, nil, http.StatusOK)
-	until(host, "Cyd is there when it is open", bob, cyd)
+	m.AwaitEvery(time.Second, "Cyd is a participant when it is open", func() bool {
+		got, _ := ada.Roster(id, "", 50)
+		return slices.Contains(got, cyd.ID())
+	})
+	cyd.Receive(id, 1)
+	until(host, "Cyd listens", bob, cyd)
 }
 
 // During a raid, another node refuses a new guest's audio and does not list them. A guest who came earlier stays.
@@ -67,6 +72,7 @@ func testRaidKeepsNewGuestsOut(t *testing.T, m *meshtest.Mesh) {
 			return err == nil && s.Raided() == (method == "PUT")
 		})
 	}
+	bob.Receive(id, 1)
 	lists(bob.FollowEvents(id), 1)
 	raid("PUT")
 	feed := eve.FollowEvents(id)
@@ -81,8 +87,8 @@ func testRaidKeepsNewGuestsOut(t *testing.T, m *meshtest.Mesh) {
 		t.Errorf("the roster is %v, want it with %s and without %s", got, bob.ID(), eve.ID())
 	}
 	raid("DELETE")
-	lists(feed, 2)
 	eve.Receive(id, 1)
+	lists(feed, 2)
 }
 
 // Who was in a room when it was locked goes on at another node, with what their own gave them; nobody else does, and not after the next lock.

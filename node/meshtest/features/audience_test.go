@@ -138,6 +138,7 @@ func TestWaitingForAScheduledRoom(t *testing.T) {
 		m.Nth(1).Guest("Dee").FollowEvents(r.ID)
 		untilPresence(feed, "three users wait", func(p presenceEvent) bool { return p.Waiting == 3 })
 		ada.Do("POST", "/rooms/"+r.ID+"/start", nil, nil, http.StatusOK)
-		untilPresence(feed, "the users are in the room", func(p presenceEvent) bool { return p.Waiting == 0 && len(p.Roster) == 3 })
+		bob.Receive(r.ID, 1)
+		untilPresence(feed, "only the user who listens is listed", func(p presenceEvent) bool { return p.Waiting == 0 && p.Listeners == 1 && len(p.Roster) == 1 })
 	})
 }

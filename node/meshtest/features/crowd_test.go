@@ -37,9 +37,12 @@ func testCrowd(t *testing.T, m *meshtest.Mesh) {
 	until("three listen", func(s presence.Summary) bool { return s.Listeners == 3 })
 	bob := m.Nth(2).Guest("Bob")
 	bob.FollowEvents(id)
+	ear := bob.Receive(id, 1)
 	until("Bob is there", func(s presence.Summary) bool {
-		return slices.ContainsFunc(s.Roster, func(p presence.Person) bool { return p.User == bob.User && p.Name == "Bob" })
+		return s.Listeners == 4 && slices.ContainsFunc(s.Roster, func(p presence.Person) bool { return p.User == bob.User && p.Name == "Bob" })
 	})
+	ear.Player.Close(t.Context())
+	until("Bob has left", func(s presence.Summary) bool { return s.Listeners == 3 && len(s.Roster) == 3 })
 	began := time.Now()
 	for range 3 {
 		bob.Do("POST", "/rooms/"+id+"/reactions", map[string]any{"emoji": "👏"}, nil, http.StatusAccepted)

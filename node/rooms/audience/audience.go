@@ -115,7 +115,7 @@ type Room struct {
 	loud        []rotunda.SSRC                     // see SetLoud
 	blasting    []rotunda.SSRC
 	sum         presence.Summary
-	peak        int                       // the highest listener count so far
+	peak        peak
 	profiles    uint32                    // changes when a user's avatar or bio changes
 	names       map[rotunda.UserID]string // current names of speakers and queued users, where the log has an older one
 	view        presenceView              // what followers receive; zero until the first aggregate arrives

@@ -17,12 +17,15 @@ func (a *Room) receive(aggregate []byte) {
 	if err != nil {
 		return
 	}
+	sum.Listeners = sum.DistinctListeners()
 	if sum.Roster == nil {
 		sum.Roster = []presence.Person{}
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.sum, a.peak = sum, max(a.peak, sum.Listeners)
+	a.sum = sum
+	a.peak.observe(time.Now(), sum.Listeners)
+	a.peak.raise(min(sum.Listeners, len(sum.Roster)))
 	a.notify()
 }
 
@@ -55,7 +58,7 @@ func (a *Room) notify() {
 func (a *Room) Peak() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.peak
+	return a.peak.at(time.Now())
 }
 
 // newest returns the newest aggregate. known is false before the first one. changed is closed when the view next changes.

@@ -78,7 +78,7 @@ func (a *Room) summarize(now time.Time, s Sessions) (own presence.Summary, atten
 	state := a.state.Load()
 	// A user whom the log lists as a bot is no listener, even in a session that is not a bot's.
 	bot := func(u rotunda.UserID) bool { _, listed := state.Bot(u); return listed }
-	unlisted := func(u rotunda.UserID) bool { return u != "" && state.Role(u).OnStage() || bot(u) }
+	unlisted := func(u rotunda.UserID) bool { return u != "" && (u == state.Host || state.Role(u).OnStage()) || bot(u) }
 
 	connected, waiting := a.unconnected.update(now, s.Players)
 	for _, r := range s.Readers {
@@ -97,14 +97,14 @@ func (a *Room) summarize(now time.Time, s Sessions) (own presence.Summary, atten
 
 	recent := a.recent(now)
 	own = presence.Summary{
-		Joined: a.newcomers(connected), Roster: a.roster(unlisted), Reactions: recent.Reactions, Reactors: recent.Reactors,
+		Joined: a.newcomers(connected), Roster: a.sample(s, unlisted), Reactions: recent.Reactions, Reactors: recent.Reactors,
 		Questions: a.questions, Counts: a.counts, PoorUplinks: s.PoorUplinks, Limited: a.blasting, Loud: a.loud,
 	}
 	own.Listeners, own.HLS = presence.Distinct(slices.DeleteFunc(connected, unlisted))+a.hls, a.hls
 	if state.Phase == room.Scheduled {
 		own.Waiting = a.countFollowers(unlisted)
 	}
-	a.peak = max(a.peak, own.Listeners)  // the room may end before the next aggregate arrives
+	a.peak.raise(own.Listeners)          // the room may end before the next aggregate arrives
 	if waiting || len(a.reactions) > 0 { // report again until the players connect and the reactions expire
 		a.dirty.Store(true)
 	}
@@ -132,19 +132,25 @@ func (a *Room) newcomers(connected []rotunda.UserID) int {
 	}))
 }
 
-// roster returns a sample of the users who may be listed. The caller holds a.mu.
-func (a *Room) roster(unlisted func(rotunda.UserID) bool) []presence.Person {
+// sample returns a sample of the users who add to the listener count and may be listed. The caller holds a.mu.
+func (a *Room) sample(s Sessions, unlisted func(rotunda.UserID) bool) []presence.Person {
 	var sample presence.Sampler
-	for f := range a.followers {
-		if !sample.Wants(f.User) || f.Bot || !a.stays[f.User].inside || a.unconnected.failing(f.User) {
-			continue
+	offer := func(who presence.Named) {
+		if !sample.Wants(who.User) || !a.stays[who.User].inside || unlisted(who.User) {
+			return
 		}
-		if profile, known := a.cfg.Profile(f.User); !profile.Hidden && !unlisted(f.User) {
-			p := presence.Person{User: f.User, Name: cmp.Or(profile.Name, f.Name), Avatar: f.Avatar}
-			if known {
-				p.Avatar = people.PicturePath(profile.Avatar)
-			}
-			sample.Add(p)
+		if profile, _ := a.cfg.Profile(who.User); !profile.Hidden {
+			sample.Add(presence.Person{User: who.User, Name: cmp.Or(profile.Name, who.Name), Avatar: people.PicturePath(profile.Avatar)})
+		}
+	}
+	for _, p := range s.Players {
+		if p.Connected && !p.Bot {
+			offer(p.Holder)
+		}
+	}
+	for _, r := range s.Readers {
+		if r.Counted {
+			offer(r.Named)
 		}
 	}
 	return sample.People

@@ -2,10 +2,12 @@ package audience
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"rotunda"
+	"rotunda/control/live"
 	"rotunda/node/rooms/presence"
 )
 
@@ -17,6 +19,27 @@ func TestJoinInMillisecondOfLock(t *testing.T) {
 	r.stays = map[rotunda.UserID]stay{u: {since: locked.Add(999 * time.Microsecond)}}
 	if since := r.Since(u); since.After(locked) {
 		t.Errorf("the user counts as outside: %v is after %v", since, locked)
+	}
+}
+
+// Eve has left, was removed or waits in line, so she only follows the events. A host can still find her by her ID.
+func TestSampleHasTheCountedUsers(t *testing.T) {
+	r := roomWithFollowers(0, 0)
+	r.Attend(live.Attendee{User: "g_1", Name: "Eve"})
+	sessions := playing("ada", "bob")
+	sessions.Readers = []Reader{{Named: presence.Named{User: "cyd"}, Counted: true}, {Named: presence.Named{User: "dan"}}}
+	own, _ := r.summarize(time.Now(), sessions)
+	var users []rotunda.UserID
+	for _, p := range own.Roster {
+		users = append(users, p.User)
+	}
+	if slices.Sort(users); own.Listeners != 2 || !slices.Equal(users, []rotunda.UserID{"bob", "cyd"}) {
+		t.Errorf("%d listeners with the sample %v, want Bob and Cyd", own.Listeners, users)
+	}
+	for search, want := range map[string]int{"g_1": 1, "g_": 0} {
+		if page, err := presence.DecodePage(r.answer(presence.List{Search: search, Limit: 5}.Encode())); err != nil || len(page.People) != want {
+			t.Errorf("a search for %q finds %v, %v; want %d users", search, page.People, err, want)
+		}
 	}
 }
 

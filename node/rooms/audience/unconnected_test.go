@@ -18,8 +18,8 @@ func TestAUserWhoNeverConnectsIsNotListed(t *testing.T) {
 		t.Helper()
 		own, _ := r.summarize(now, sessions)
 		list := slices.Collect(r.candidates(r.state.Load(), r.listening()))
-		if own.Listeners != counted || len(own.Roster) != listed || len(list) != listed {
-			t.Fatalf("%s: counted %d, in the sample %d, in the list %d; want %d, %d, %d", when, own.Listeners, len(own.Roster), len(list), counted, listed, listed)
+		if own.Listeners != counted || len(own.Roster) != counted || len(list) != listed {
+			t.Fatalf("%s: counted %d, in the sample %d, in the list %d; want %d, %d, %d", when, own.Listeners, len(own.Roster), len(list), counted, counted, listed)
 		}
 	}
 	for range 3 { // occasional retries beside the HTTP stream

@@ -71,7 +71,7 @@ func (s Summary) Encode() []byte {
 			p.Avatar = "" // a shortened path would be wrong
 		}
 		if p.User.Valid() == nil {
-			keep(fields.AppendBytes(b, fieldPerson, texts(string(p.User), cut(p.Name), p.Avatar)))
+			keep(fields.AppendBytes(b, fieldPerson, fields.AppendUint(texts(string(p.User), cut(p.Name), p.Avatar), 4, uint64(p.Duplicates))))
 		}
 	}
 	return b
@@ -158,21 +158,21 @@ func (s *Summary) set(f fields.Field) bool {
 		s.Reactors = append(s.Reactors, Reactor{rotunda.UserID(text[0]), text[1]})
 		return ok && rotunda.UserID(text[0]).Valid() == nil && validKind(text[1])
 	case fieldPerson:
-		text, _, ok := parseEntry(f.Bytes)
-		s.Roster = append(s.Roster, Person{rotunda.UserID(text[0]), text[1], text[2]})
+		text, n, ok := parseEntry(f.Bytes)
+		s.Roster = append(s.Roster, Person{rotunda.UserID(text[0]), text[1], text[2], n})
 		return ok && rotunda.UserID(text[0]).Valid() == nil
 	}
 	return true
 }
 
-// parseEntry returns the nested fields 1 to 3 as texts, and field 2 as a count.
+// parseEntry returns the nested fields 1 to 3 as texts, and the count, which is field 2 or 4.
 func parseEntry(b []byte) (text [3]string, count int, ok bool) {
 	for len(b) > 0 {
 		f, rest, err := fields.Next(b)
 		if err != nil {
 			return text, 0, false
 		}
-		if f.Number == 2 {
+		if (f.Number == 2 || f.Number == 4) && f.Uint > 0 {
 			count = int(min(f.Uint, CountMax))
 		}
 		if f.Number <= len(text) {

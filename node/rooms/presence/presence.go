@@ -14,7 +14,7 @@
 //	7       each named count: name (1), count (2)
 //	8       each poor uplink: SSRC
 //	9       each reactor: user (1), emoji (2)
-//	10      each user of the roster, in the order of their hashes: ID (1), name (2), avatar (3)
+//	10      each user of the roster, in the order of their hashes: ID (1), name (2), avatar (3), duplicates (4)
 //	11, 12  each speaker who has sent a blast, and each who is too loud: SSRC
 //	13, 14  listeners in line, and the changes to the counters of waits
 //	15      listeners who hear HLS segments
@@ -62,7 +62,7 @@ type Summary struct {
 	Limited     []rotunda.SSRC `json:"limited"` // speakers who have sent a blast
 	Loud        []rotunda.SSRC `json:"loud"`    // speakers who should lower their volume
 	Reactors    []Reactor      `json:"-"`       // see ReactedBy
-	Roster      []Person       `json:"roster"`  // a sample of those who are there, in no order that means anything
+	Roster      []Person       `json:"roster"`  // a sample of the users in Listeners, in no meaningful order
 }
 
 // Reactor is a user's recent reaction.
@@ -104,11 +104,22 @@ func compareReactors(a, b Reactor) int {
 	return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.Emoji, b.Emoji))
 }
 
-// Person is somebody in the room.
+// Person is a listener in the sample.
 type Person struct {
 	User   rotunda.UserID `json:"user"`
 	Name   string         `json:"name"`
 	Avatar string         `json:"avatar,omitempty"` // path of the picture
+	// Duplicates is how many further nodes have counted the user, for example during a move.
+	Duplicates int `json:"-"`
+}
+
+// DistinctListeners returns Listeners with each user of the sample counted once.
+func (s Summary) DistinctListeners() int {
+	n := s.Listeners
+	for _, p := range s.Roster {
+		n -= p.Duplicates
+	}
+	return max(n, min(s.Listeners, len(s.Roster))) // the sample of a 0.9.0 node also has users that it does not count
 }
 
 // Merge adds up the parts.
@@ -133,9 +144,12 @@ func Merge(parts ...Summary) Summary {
 		sum.Loud = append(sum.Loud, p.Loud...)
 		sum.Reactors = append(sum.Reactors, p.Reactors...)
 		for _, one := range p.Roster {
-			if known, ok := people[one.User]; !ok || compare(one, known) < 0 {
-				people[one.User] = one
+			if known, ok := people[one.User]; ok {
+				duplicates := add(known.Duplicates+1, one.Duplicates)
+				one = slices.MinFunc([]Person{known, one}, compare)
+				one.Duplicates = duplicates
 			}
+			people[one.User] = one
 		}
 	}
 	sum.Reactions, sum.Counts, sum.Reactors = bounded(sum.Reactions), bounded(sum.Counts), BoundReactors(sum.Reactors)

@@ -52,8 +52,8 @@ const (
 	kindFind = 2
 )
 
-// List asks for one page of the people who may be named: those after a user id, by id, whose name or words about
-// themselves hold Search, in any case.
+// List requests one page of the users who may be listed, sorted by ID. A user matches if Search is their ID, or if their name
+// or bio contains it in any letter case.
 type List struct {
 	After  rotunda.UserID // empty: from the first
 	Search string         // empty: everybody
@@ -114,7 +114,7 @@ func (q List) Page(people iter.Seq[Candidate], limit int) Page {
 		}
 		one := Named{c.User, cut(c.Name)}
 		i, known := slices.BinarySearchFunc(p.People, one, compareNamed)
-		if known || !sanitize.Contains(q.Search, c.Name, c.About) {
+		if known || string(c.User) != q.Search && !sanitize.Contains(q.Search, c.Name, c.About) {
 			continue
 		}
 		if i > 0 && p.People[i-1].User == c.User {
