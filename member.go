@@ -34,6 +34,8 @@ type Member struct {
 	Unreachable bool `json:"unreachable,omitempty"`
 	// MissingSince is when the observer found the member Dead. It is zero in all other states.
 	MissingSince time.Time `json:"missing_since,omitzero"`
+	// Stopped is set for a control node that left the mesh gracefully. It becomes Dead all the same, because the log still needs it.
+	Stopped bool `json:"stopped,omitempty"`
 	// RoundTrip is the round-trip time of the observer's pings to the member. It is zero before the first reply.
 	RoundTrip time.Duration `json:"-"`
 }

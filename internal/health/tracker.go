@@ -55,6 +55,7 @@ type Node struct {
 	MissingSince time.Time         `json:"missing_since,omitzero"`
 	// Confirmed is set if the node is missing through its own failure, not because the observer is cut off.
 	Confirmed bool `json:"confirmed,omitempty"`
+	Stopped   bool `json:"stopped,omitempty"` // see rotunda.Member
 }
 
 func nodeOf(m rotunda.Member) Node {
@@ -202,6 +203,7 @@ func (t *Tracker) observe(now time.Time, m *rotunda.Member, p plan.Partition) bo
 	switch {
 	case m.State == rotunda.Left && m.Control && !departed: // the log still counts on it
 		m.Health, n.Seen = rotunda.Health{}, cmp.Or(old.Seen, now)
+		m.Stopped, n.Stopped = true, true
 		if now.Sub(n.Seen) >= absentGrace {
 			n.MissingSince, n.Confirmed = cmp.Or(old.MissingSince, n.Seen), true
 			m.State, m.MissingSince = rotunda.Dead, n.MissingSince
@@ -221,6 +223,7 @@ func (t *Tracker) observe(now time.Time, m *rotunda.Member, p plan.Partition) bo
 		n.Seen, n.MissingSince = cmp.Or(old.Seen, now), cmp.Or(old.MissingSince, now)
 		n.Confirmed = old.Confirmed || p.Unreachable[m.ID] == plan.Down
 		m.Health, m.MissingSince = rotunda.Health{}, n.MissingSince
+		m.Stopped, n.Stopped = old.Stopped, old.Stopped
 	}
 	t.put(n)
 	return true
@@ -234,7 +237,7 @@ func (t *Tracker) absent(now time.Time, n Node) rotunda.Member {
 	}
 	m := rotunda.Member{
 		ID: n.ID, Region: n.Region, State: rotunda.Suspect, Addresses: n.Addresses, Version: n.Version, Control: n.Control, Edge: n.Edge,
-		Coordinate: rotunda.Coordinate{Error: 1.5}, MissingSince: n.MissingSince, // this error means that the position is unknown
+		Coordinate: rotunda.Coordinate{Error: 1.5}, MissingSince: n.MissingSince, Stopped: n.Stopped, // this error means that the position is unknown
 	}
 	if n.missing() {
 		m.State = rotunda.Dead

@@ -283,6 +283,16 @@ func TestControlNodeThatLeftIsMissingUntilForgotten(t *testing.T) {
 	o.wantFailed(t, "after the grace period", "c")
 	o.restart(t, "a", "b")
 	o.wantFailed(t, "after gossip has dropped it", "c")
+	if got := Problem(o.Failed[0]); !strings.HasPrefix(got, "stopped since ") {
+		t.Errorf("its problem is %q, want it stopped", got)
+	}
+	o.o.Members = append(o.o.Members, rotunda.Member{ID: "c", Region: o.Failed[0].Region, State: rotunda.Alive, Control: true})
+	o.run(time.Second)
+	o.set(rotunda.Dead, "c")
+	o.run(time.Second)
+	if got := Problem(o.Failed[0]); !strings.HasPrefix(got, "missing since ") {
+		t.Errorf("after a return and a crash, its problem is %q, want it missing", got)
+	}
 	if err := o.Forget(o.now, "c"); err != nil {
 		t.Fatal(err)
 	}

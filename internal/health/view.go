@@ -43,6 +43,8 @@ func Problem(m rotunda.Member) string {
 	switch {
 	case m.State == rotunda.Dead && m.MissingSince.IsZero():
 		return "missing"
+	case m.State == rotunda.Dead && m.Stopped:
+		return "stopped since " + m.MissingSince.UTC().Format("Jan 2 15:04 UTC")
 	case m.State == rotunda.Dead:
 		return "missing since " + m.MissingSince.UTC().Format("Jan 2 15:04 UTC")
 	case m.State == rotunda.Left:

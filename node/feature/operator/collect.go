@@ -243,7 +243,7 @@ func (c *collector) overview(ctx context.Context) (overview.MeshOverview, error)
 func (all *collected) describe(m rotunda.Member, homes int) overview.NodeOverview {
 	n := overview.NodeOverview{
 		ID: m.ID, Region: m.Region, State: m.State, Answer: overview.NotAsked, URL: m.Addresses.HTTP, Version: m.Version, Rooms: homes,
-		Control: m.Control, Edge: m.Edge, Ephemeral: m.Ephemeral, MissingSince: m.MissingSince, Position: m.Coordinate.Position(),
+		Control: m.Control, Edge: m.Edge, Ephemeral: m.Ephemeral, MissingSince: m.MissingSince, Stopped: m.Stopped, Position: m.Coordinate.Position(),
 	}
 	if m.State.Up() {
 		r := all.reports[m.ID]

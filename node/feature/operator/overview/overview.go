@@ -67,6 +67,7 @@ type NodeOverview struct {
 	Edge         bool                `json:"edge,omitempty" doc:"Whether the node is an edge, which holds no secrets of the mesh. Otherwise it is a core node."`
 	Ephemeral    bool                `json:"ephemeral,omitempty" doc:"Whether the node is autoscaled, so that it expires if it fails."`
 	MissingSince time.Time           `json:"missingSince,omitzero" doc:"When the node was found dead."`
+	Stopped      bool                `json:"stopped,omitempty" doc:"Whether the node is a control node that was drained or stopped cleanly. Its state becomes dead after 30 s."`
 	Silent       int                 `json:"silent,omitempty" doc:"The number of listeners who receive no audio although their room is live."`
 	Position     []int               `json:"position" nullable:"false" doc:"The node's network coordinate. The distance between two positions estimates their round-trip time in milliseconds."`
 	NodeReport

@@ -59,7 +59,7 @@ func (m *MeshOverview) groups(match func(NodeOverview) bool) (groups []group) {
 	byRegion, others := map[rotunda.Region]group{}, map[rotunda.Region]bool{}
 	for _, n := range m.Nodes {
 		switch {
-		case n.State == rotunda.Left:
+		case n.State == rotunda.Left, n.Stopped && !match(n):
 		case match(n):
 			g := byRegion[n.Region]
 			byRegion[n.Region] = group{region: n.Region, nodes: append(g.nodes, n.ID), silent: g.silent + n.Silent}
@@ -85,7 +85,11 @@ func (g group) problem(severity Severity, kind, singular, plural string) MeshPro
 }
 
 func (m *MeshOverview) availabilityProblems() (problems []MeshProblem) {
-	for _, g := range m.groups(func(n NodeOverview) bool { return n.State == rotunda.Dead }) {
+	for _, g := range m.groups(func(n NodeOverview) bool { return n.State == rotunda.Dead && n.Stopped }) {
+		const advice = "stopped, but the control log still needs "
+		problems = append(problems, g.problem(Warning, "node-missing", "is "+advice+"it. Start it, or remove it.", "are "+advice+"them. Start them, or remove them."))
+	}
+	for _, g := range m.groups(func(n NodeOverview) bool { return n.State == rotunda.Dead && !n.Stopped }) {
 		p := g.problem(Warning, "node-missing", "is missing. Restart it, or forget it if it is gone permanently.", "are missing. Restart them, or forget them if they are gone permanently.")
 		if g.whole {
 			p.Severity, p.Kind, p.Text = Critical, "region-missing", fmt.Sprintf("Region %s has no running node. %s", g.region, p.Text)

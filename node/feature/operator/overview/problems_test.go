@@ -41,6 +41,10 @@ func TestDiagnose(t *testing.T) {
 			func(m *MeshOverview, _ *Backlog) { m.Nodes[1].State = rotunda.Dead },
 			[]string{"warning: Node a-2 in a is missing. Restart it, or forget it if it is gone permanently."}, " a-2",
 		},
+		"drained control node": {
+			func(m *MeshOverview, _ *Backlog) { m.Nodes[2].State, m.Nodes[2].Stopped = rotunda.Dead, true },
+			[]string{"warning: Node b-1 in b is stopped, but the control log still needs it. Start it, or remove it."}, " b-1",
+		},
 		"dead region with a control node": {
 			func(m *MeshOverview, _ *Backlog) { m.Nodes[2].State, m.Log.Members[1].Answers = rotunda.Dead, false },
 			[]string{
