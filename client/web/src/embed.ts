@@ -11,7 +11,7 @@ import { setsVolume, playsLive } from "./client/media/platform.ts";
 import type { CaptionWords } from "./embed-captions.ts";
 import { EmbedCaptions } from "./embed-captions.ts";
 import type { Card } from "./client/core/embed-card.ts";
-import { CardSource, inLocalTime, localTime } from "./client/core/embed-card.ts";
+import { CardSource, inLocalTime, localTime, withCachedHost } from "./client/core/embed-card.ts";
 import { EmbedLanguage } from "./embed-language.ts";
 import { EmbedReplay } from "./embed-replay.ts";
 import { showSpotlight } from "./embed-spotlight.ts";
@@ -59,6 +59,7 @@ let cdn = document.body.dataset["cdn"] ?? ""; // set while the player avoids the
 let next = ""; // when the next occurrence of an ended room starts, if there is one
 let room: Room | undefined; // open during playback and while captions are on
 let playing = false; // the user has started playback
+let refusal = ""; // why playback has stopped; shown until the room's state or lock changes
 let wasLive = false; // room has played since the last call to play
 
 /** describe shows the room's status. The host's name in it is between isolates, and must not be translated. */
@@ -76,6 +77,8 @@ function showTitle(title: string): void {
 /** render shows a card, with the controls that its state allows. */
 function render(current: Card): void {
   const ends = card.state === "live" && current.state !== "live";
+  if (status && !playing) status.setAttribute("aria-live", current.state === card.state ? "off" : "polite"); // a new count is no news
+  if (current.state !== card.state || current.locked !== card.locked) refusal = "";
   card = current;
   if (ends) {
     captions.follow(undefined);
@@ -88,7 +91,7 @@ function render(current: Card): void {
   if (controls) controls.hidden = card.state !== "live";
   if (card.playable) replay.show();
   else replay.hide();
-  if (!playing) describe();
+  if (!playing && !refusal) describe();
 }
 
 /** open returns the room, and connects to it if necessary. */
@@ -116,6 +119,7 @@ function open(): Room {
 /** play starts or resumes playback, and shows the reason if that fails. It must be called during a user gesture. */
 function play(opened: Room): void {
   playing = true;
+  status?.removeAttribute("aria-live");
   wasLive = opened.state.phase === "live";
   opened.listen().catch((error: unknown) => {
     if (room !== opened || !playing || (error instanceof DOMException && error.name === "AbortError")) return; // it was stopped in the meantime
@@ -134,6 +138,7 @@ function explain(error: unknown, locked: boolean): string {
 /** stop stops playback. It also disconnects, unless captions are on. reason replaces the room's status. */
 function stop(reason = ""): void {
   playing = false;
+  refusal = reason;
   if (captions.on) room?.stop();
   else {
     room?.close();
@@ -202,27 +207,23 @@ function named(name: string, speaking: boolean): HTMLElement {
   return element;
 }
 
-/** poll brings the player up to date while it is not connected. It keeps what is shown if no node responds. */
-async function poll(): Promise<void> {
-  if (room?.state.room || (document.visibilityState === "hidden" && !replay.playing)) return;
+/** poll brings the player up to date while it does not play the room. It keeps what is shown if no node responds. fresh skips the card. */
+async function poll(fresh = false): Promise<void> {
+  const connected = () => Boolean(room?.state.room);
+  if ((connected() && (playing || cdn)) || (document.visibilityState === "hidden" && !replay.playing)) return;
   if (cdn) {
     const head = await fetchCached<Head>(urlOf(cdn, id, "live.json"));
     if (head?.locked) return void (status && (status.textContent = says.locked));
     const cached = viewOf(head);
     if (cached?.state === "live") {
       update(asView(cached));
-      return describe();
+      return render(withCachedHost(card, asView(cached)));
     }
     cdn = "";
   }
-  const liveView = async () => (card.state === "live" ? source.api.room(id).catch(() => undefined) : undefined);
-  let view = await liveView();
-  if (view?.state !== "live" || Boolean(view.locked) !== card.locked) {
-    const current = await source.card();
-    if (current) render(current);
-    view = await liveView();
-  }
-  await complete(view);
+  const current = fresh ? undefined : await source.card();
+  if (current) render(current);
+  await complete(card.state === "live" && !connected() ? await source.api.room(id).catch(() => undefined) : undefined);
 }
 
 /** complete adds what the card lacks. */
@@ -264,4 +265,4 @@ volume?.addEventListener("input", () => room?.setVolume(volume.valueAsNumber));
 setInterval(() => void poll(), pollMs);
 document.addEventListener("visibilitychange", () => void poll());
 // The card does not say whether a live room has captions or interpretation, and a user who needs them should not wait for the first poll.
-void (card.state === "live" ? poll() : complete(undefined));
+void (card.state === "live" ? poll(true) : complete(undefined));

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CardSource, inLocalTime, localTime } from "../src/client/core/embed-card.ts";
+import { CardSource, inLocalTime, localTime, withCachedHost } from "../src/client/core/embed-card.ts";
+import { asView } from "../src/client/core/view.ts";
 
 test("an embedded player moves to another core node, and never to an edge", async () => {
   const asked: string[] = [];
@@ -27,4 +28,11 @@ test("an embedded player moves to another core node, and never to an edge", asyn
 
 test("an embedded player shows a start in the visitor's time", () => {
   assert.equal(inLocalTime("Starts 2027-03-01 18:30 UTC"), `Starts ${localTime("2027-03-01T19:30:00+01:00")}`);
+});
+
+test("an embedded player at a CDN shows the current host, and no old count", () => {
+  const status = "Live now · Hosted by \u2068Ada\u2069 · On stage: 1";
+  const card = { state: "live", title: "Tides", status, link: "", locked: false, playable: false, series: false } as const;
+  const view = asView({ id: "r", title: "Storms", host: "bob", participants: { bob: { name: "Bob $&" } } });
+  assert.deepEqual(withCachedHost(card, view), { ...card, title: "Storms", status: "Live now · Hosted by \u2068Bob $&\u2069" });
 });

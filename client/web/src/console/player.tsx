@@ -21,7 +21,7 @@ const statuses = {
 
 /**
  * Player plays a room's audio stream until it is removed. If the stream fails, it tries each of the other nodes and the console's own
- * once. Its controls let the operator start it if the browser blocks autoplay.
+ * once. Its controls let the operator start it if the browser blocks autoplay. After a pause it opens a new stream, so that it is live again.
  */
 export function Player({ room, url: first, others }: { room: string; url: string; others: MeshNode[] }): JSX.Element {
   const { api } = useSession();
@@ -34,10 +34,11 @@ export function Player({ room, url: first, others }: { room: string; url: string
     setUrl("");
     setStatus(text);
   };
-  const move = async () => {
-    fail(statuses.moving);
-    const failed = (base: string) => Number(new URL(base).origin === new URL(url).origin);
-    for (const base of [location.origin, ...others.map((node) => node.url)].sort((a, b) => failed(a) - failed(b))) {
+  const move = async (resumes = false) => {
+    fail(resumes ? statuses.connecting : statuses.moving);
+    if (resumes) tried.current.clear();
+    const rank = (base: string) => Number((new URL(base).origin === new URL(url).origin) !== resumes); // a node that has failed comes last
+    for (const base of [location.origin, ...others.map((node) => node.url)].sort((a, b) => rank(a) - rank(b))) {
       if (tried.current.has(base) || !element.current) continue;
       tried.current.add(base);
       try {
@@ -78,7 +79,8 @@ export function Player({ room, url: first, others }: { room: string; url: string
         controls
         autoplay
         aria-label="The room's audio"
-        onPlaying={() => setStatus(statuses.playing)}
+        onPlay={() => url && status === statuses.paused && void move(true)}
+        onPlaying={() => url && setStatus(statuses.playing)}
         onTimeUpdate={({ currentTarget: { currentTime } }) => {
           if (currentTime * 1000 > startMs) tried.current.clear(); // not sooner, so that a stream that keeps failing is given up
           setPosition(Math.ceil(currentTime));

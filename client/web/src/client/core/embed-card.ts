@@ -3,6 +3,7 @@ import type { Fetch } from "./api.ts";
 import { Api } from "./api.ts";
 import { placeOf } from "./place.ts";
 import { Route } from "./route.ts";
+import type { View } from "./view.ts";
 
 /** Card is the part of the player that changes with the room (node/webserver/embedding). state is "" if the room is unavailable. */
 export interface Card {
@@ -68,6 +69,11 @@ export class CardSource {
     }
     return undefined;
   }
+}
+
+/** withCachedHost updates a card from a CDN's view of the room. It drops the counts that follow the host's name, because only a node can word them. */
+export function withCachedHost(card: Card, { title, host, participants }: View): Card {
+  return { ...card, title, status: card.status.replace(/\u2068.*/s, () => `\u2068${participants[host]?.name ?? ""}\u2069`) };
 }
 
 export const localTime = (time: string): string => new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" });

@@ -343,7 +343,7 @@ export function bans(view: View, older: readonly Banned[] = []): Banned[] {
 
 /** talkShares is who has had which share of the time that people were heard, the most first. */
 export function talkShares(view: View): Array<{ user: string; name: string; seconds: number; share: number }> {
-  const people = Object.entries(view.talk).map(([user, { name, spokeSeconds }]) => ({ user, name: view.participants[user]?.name ?? name ?? user, seconds: spokeSeconds }));
+  const people = Object.entries(view.talk).map(([user, { name, spokeSeconds }]) => ({ user, name: view.participants[user]?.name ?? name ?? "", seconds: spokeSeconds }));
   const all = people.reduce((sum, { seconds }) => sum + seconds, 0);
   return people
     .filter(({ seconds }) => seconds > 0)

@@ -286,6 +286,7 @@ export default {
     cohostLead: "A co-host can approve, mute, remove and ban people, and edit the room.",
   },
   queue: {
+    declined: "{name} declined the invitation to speak.",
     title: "Requests to speak",
     approve: "Approve {name}",
     deny: "Decline {name}",
@@ -300,6 +301,7 @@ export default {
   },
 
   people: {
+    absent: "Not listening",
     title: "Participants",
     search: "Search by name",
     none: "No one matches that name.",

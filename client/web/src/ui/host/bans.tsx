@@ -7,8 +7,9 @@ import { ago, text } from "../../text/text.ts";
 import type { Chosen } from "../room/sheets.ts";
 import { Avatar } from "../shared/avatar.tsx";
 import { Dialog } from "../shared/dialog.tsx";
-import { useApp, useBusy, useNow } from "../shared/hooks.ts";
+import { useBusy, useNow } from "../shared/hooks.ts";
 import { Flag } from "../shared/icons.tsx";
+import { useNames } from "../shared/names.ts";
 
 interface Props {
   session: Session;
@@ -19,11 +20,14 @@ interface Props {
 
 /** BansSheet lists the banned users. Hosts and co-hosts can report them and lift their bans here. */
 export function BansSheet({ session, view, report, close }: Props): JSX.Element {
-  const app = useApp();
   const now = useNow(20_000);
   const [busy, run] = useBusy();
   const [loaded, setLoaded] = useState<{ bans: Banned[]; next: string } | null>(null);
   const banned = bans(view, loaded?.bans);
+  const nameOf = useNames(
+    session,
+    banned.flatMap(({ user, name }) => (name ? [] : [user])),
+  );
   const loadMore = async () => {
     let pages = loaded ?? { bans: [], next: "" };
     do {
@@ -42,7 +46,7 @@ export function BansSheet({ session, view, report, close }: Props): JSX.Element 
   return (
     <Dialog title={text.host.bans} close={close}>
       <ul class="roster">
-        {banned.map(({ user, name = app.names.get(user) ?? user, reason, at }) => (
+        {banned.map(({ user, name = nameOf(user), reason, at }) => (
           <li key={user} class="request">
             <Avatar user={user} name={name} />
             <span class="request-words">

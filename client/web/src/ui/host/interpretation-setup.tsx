@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import type { Interpreter } from "../../client/core/channels.ts";
 import { interpretersMax, interpretersOf, languagesMax } from "../../client/core/channels.ts";
 import { assignment } from "../../client/core/interpretation.ts";
@@ -14,8 +14,9 @@ import { useDraft } from "../shared/draft.ts";
 import { ConfirmFooter, SubmitFooter } from "../shared/footers.tsx";
 import { spoken } from "./details.tsx";
 import { Dialog } from "../shared/dialog.tsx";
-import { useApp, useBusy, useStore } from "../shared/hooks.ts";
+import { useApp, useBusy } from "../shared/hooks.ts";
 import { Cross, Plus } from "../shared/icons.tsx";
+import { useNames } from "../shared/names.ts";
 import { Roster } from "../room/people.tsx";
 
 interface Props {
@@ -145,18 +146,8 @@ function Channel({ session, view, tag }: Props & { tag: string }): JSX.Element {
 }
 
 function InterpreterRow({ session, view, user, status }: Props & Interpreter): JSX.Element {
-  const app = useApp();
-  const { known } = useStore(app.profiles.store);
-  const { roster } = useStore(session.presence);
   const [busy, run] = useBusy();
-  useEffect(() => app.profiles.want([user]), [user]);
-  // The room stores no name for a user who is off stage.
-  const name =
-    (view.participants[user] ?? view.bots?.[user] ?? roster.find((each) => each.user === user))?.name ||
-    app.names.get(user) ||
-    known.get(user)?.name ||
-    view.talk[user]?.name ||
-    user;
+  const name = useNames(session, [user])(user);
   const label = text.interpretation.remove({ name });
   return (
     <div class="channel-row" data-status={status}>

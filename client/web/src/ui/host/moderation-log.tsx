@@ -7,7 +7,8 @@ import type { Session } from "../../client/room/session.ts";
 import { localName } from "../../text/language-name.ts";
 import { clock, list, percent, span, text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
-import { useApp, useStore } from "../shared/hooks.ts";
+import { useApp } from "../shared/hooks.ts";
+import { knownName, shownName, useNames } from "../shared/names.ts";
 
 /** Longest record that is read at once. */
 const eventsMax = 1_000;
@@ -24,14 +25,11 @@ export function RecordSheet({ session, view, close }: { session: Session; view: 
         all.push(...page.events);
         next = page.next;
       }
-      app.profiles.want(all.flatMap(({ user, name }) => (user && !name ? [user] : [])));
       setEvents(all);
     });
   }, []);
-  const listener = (user: string) => session.presence.value.roster.find((one) => one.user === user)?.name;
-  const { known } = useStore(app.profiles.store);
-  const currentName = (user: string) => view.participants[user]?.name ?? listener(user) ?? app.names.get(user) ?? known.get(user)?.name;
-  const told = events && describe(events, view, currentName);
+  useNames(session, [...new Set(events?.flatMap(({ user, name }) => (user && !name ? [user] : [])))]);
+  const told = events && describe(events, view, (user) => knownName(app, session, user));
   return (
     <Dialog title={text.record.title} close={close}>
       {told?.length === 0 && <p class="soft">{text.record.none}</p>}
@@ -206,9 +204,9 @@ export function TalkList({ view }: { view: View }): JSX.Element {
     <ul class="talk">
       {shares.map(({ user, name, seconds, share }) => (
         <li key={user}>
-          <bdi class="row-name" translate={false}>{name}</bdi>
+          <bdi class="row-name" translate={false}>{shownName(name)}</bdi>
           <span class="soft">{text.host.share({ percent: percent(share), time: span(seconds) })}</span>
-          <progress max={1} value={share} aria-label={name} />
+          <progress max={1} value={share} aria-label={shownName(name)} />
         </li>
       ))}
     </ul>

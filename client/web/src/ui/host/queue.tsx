@@ -5,8 +5,9 @@ import { asking, pins, queue } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { ago, count, text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
-import { useApp, useBusy, useNow, useStore } from "../shared/hooks.ts";
+import { useApp, useBusy, useNow } from "../shared/hooks.ts";
 import { Check, Cross, More } from "../shared/icons.tsx";
+import { useNames } from "../shared/names.ts";
 import type { Chosen } from "../room/sheets.ts";
 import { addressOf } from "../room/pins.tsx";
 import { Wait } from "../shared/wait.tsx";
@@ -108,15 +109,15 @@ function Heading({ session, view }: { session: Session; view: View }): JSX.Eleme
 /** Invited are those whose answer is waited for. */
 function Invited({ session, view }: { session: Session; view: View }): JSX.Element | null {
   const app = useApp();
-  const { roster } = useStore(session.presence);
   const users = Object.keys(view.invitations).sort();
+  const nameOf = useNames(session, users);
   if (users.length === 0) return null;
   return (
     <>
       <h2>{text.queue.waiting}</h2>
       <ul>
         {users.map((user) => {
-          const name = app.names.get(user) ?? roster.find((one) => one.user === user)?.name ?? user;
+          const name = nameOf(user);
           return (
             <li key={user} class="request">
               <Avatar user={user} name={name} />

@@ -1,15 +1,18 @@
 import { useEffect, useState } from "preact/hooks";
 import type { Summary } from "../../client/core/api.ts";
+import { matches } from "../../client/core/search.ts";
 import type { View } from "../../client/core/view.ts";
 import { privateRooms } from "../../client/room/invitations.ts";
-import { useApp } from "../shared/hooks.ts";
+import { lobbyOf } from "../../client/room/lobby.ts";
+import { useApp, useStore } from "../shared/hooks.ts";
 
 /** Each room takes a request, so only this many are read. */
 const roomsMax = 40;
 
-/** useInvited returns the private rooms that this browser has opened, and that still admit the user. No list on a node has them. */
+/** useInvited returns the private rooms that this browser has opened, that still admit the user and that match the search. No list on a node has them. */
 export function useInvited(user: string): Summary[] {
   const app = useApp();
+  const { search } = useStore(lobbyOf(app).wanted);
   const [rooms, setRooms] = useState<Summary[]>([]);
   useEffect(() => {
     const views = privateRooms()
@@ -17,7 +20,7 @@ export function useInvited(user: string): Summary[] {
       .map((room) => app.apiIn(room).room(room));
     void Promise.allSettled(views).then((all) => setRooms(all.flatMap((read) => (read.status === "fulfilled" ? summariesOf(read.value) : []))));
   }, [user]);
-  return rooms;
+  return rooms.filter(({ title }) => search.split(/\s+/).every((word) => matches(word, title)));
 }
 
 /** summariesOf returns a room's card, or none if the room has ended and has no replay for its guests. */

@@ -1,9 +1,9 @@
 import { Fragment, type JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
+import type { Summary } from "../../client/core/api.ts";
 import { isGuest } from "../../client/core/api.ts";
 import { following } from "../../client/room/following.ts";
 import { lobbyOf } from "../../client/room/lobby.ts";
-import { matches } from "../../client/core/search.ts";
 import { text } from "../../text/text.ts";
 import { Cards } from "./cards.tsx";
 import { FollowerCount } from "./followers.tsx";
@@ -42,20 +42,18 @@ export function Mine(): JSX.Element {
   const guest = identity ? isGuest(identity.user) : door?.guests !== false;
   const hint = [guest && text.recovery.howToReturn, door?.signIn && (guest || !identity) && text.recovery.orSignIn].filter(Boolean).join(" ");
   const empty = { title: text.lists.noRooms, lead: text.lists.noRoomsLead, hint };
-  if (identity) return <OwnRooms user={identity.user} empty={empty} />;
-  return (
-    <section class="live">
-      <Empty {...empty} />
-    </section>
-  );
+  return identity ? <OwnRooms user={identity.user} empty={empty} /> : <InvitedRooms empty={empty} />;
+}
+
+/** InvitedRooms is the list of a visitor who has not entered a name. */
+function InvitedRooms({ empty }: { empty: EmptyText }): JSX.Element {
+  const rooms = useInvited("");
+  return <section class="live agenda">{rooms.length === 0 ? <Empty {...empty} /> : <Groups rooms={rooms} past={text.lists.past} />}</section>;
 }
 
 function OwnRooms({ user, empty }: { user: string; empty: EmptyText }): JSX.Element {
   const own = useRooms((lobby) => lobby.mine(user), 1);
-  const { search } = useStore(lobbyOf(useApp()).wanted);
-  const invited = useInvited(user).filter(
-    ({ id, title }) => search.split(/\s+/).every((word) => matches(word, title)) && !own.rooms?.some((room) => room.id === id),
-  );
+  const invited = useInvited(user).filter(({ id }) => !own.rooms?.some((room) => room.id === id));
   const rooms = { ...own, rooms: own.rooms && [...own.rooms, ...invited], total: own.total + invited.length };
   return <Agenda rooms={rooms} past={text.lists.past} empty={empty} head={<FollowerCount key={user} min={1} />} />;
 }
@@ -71,22 +69,30 @@ function Agenda({ rooms: listed, past, empty, head }: { rooms: Rooms; past: stri
     announced.current = search;
     app.say(text.lists.found({ n: total }));
   }, [rooms, search]);
-  const groups = Object.entries({ live: text.lobby.live, scheduled: text.lobby.upcoming, ended: past })
-    .map(([state, title]) => ({ state, title, rooms: rooms?.filter((room) => room.state === state) ?? [] }))
-    .filter((group) => group.rooms.length > 0);
   return (
     <section class="live agenda" aria-busy={rooms === null && !failed}>
       {head}
       <ListStatus {...listed} />
       {rooms?.length === 0 && !failed && <Empty {...(search === "" ? empty : { title: text.lobby.nothing, lead: text.lists.noMatch({ search }) })} />}
+      <Groups rooms={rooms ?? []} past={past} />
+      {more && <More list={list} />}
+    </section>
+  );
+}
+
+function Groups({ rooms, past }: { rooms: readonly Summary[]; past: string }): JSX.Element {
+  const groups = Object.entries({ live: text.lobby.live, scheduled: text.lobby.upcoming, ended: past })
+    .map(([state, title]) => ({ state, title, rooms: rooms.filter((room) => room.state === state) }))
+    .filter((group) => group.rooms.length > 0);
+  return (
+    <>
       {groups.map((group) => (
         <Fragment key={group.state}>
           <h2>{group.title}</h2>
           <Cards rooms={group.rooms} />
         </Fragment>
       ))}
-      {more && <More list={list} />}
-    </section>
+    </>
   );
 }
 

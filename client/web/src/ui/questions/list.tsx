@@ -9,6 +9,7 @@ import { useApp, useNow } from "../shared/hooks.ts";
 import { Flag, icon } from "../shared/icons.tsx";
 import { Action, Actions, questionsOf, RemoveAction, useAction } from "./actions.tsx";
 import type { StatusProps } from "../room/sheets.ts";
+import { shownName } from "../shared/names.ts";
 
 const Up = icon("M6 14.5l6-6 6 6");
 
@@ -86,10 +87,10 @@ function Row(props: Props & { question: Question; report: () => void }): JSX.Ele
 function Author({ view, open, question: { user, name, anonymous } }: Props & { question: Question }): JSX.Element {
   const app = useApp();
   if (!name && !user) return <span>{text.questions.anonymous}</span>;
-  const shown = name || user!;
+  const shown = shownName(name);
   const label = <bdi translate={false}>{shown}</bdi>;
   const choose = () => {
-    app.names.set(user!, shown);
+    if (name) app.names.set(user!, name);
     open({ is: "person", person: { user: user!, name: shown } });
   };
   return (

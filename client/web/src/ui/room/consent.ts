@@ -4,8 +4,15 @@ import { onStage } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { useStore } from "../shared/store.ts";
 
-/** Rooms in which the user has declined to be recorded, so that they are not asked twice. */
-export const refusals = new Store<Record<string, boolean>>({});
+/** The room does not record a refusal, so it is part of the user's stored participation. */
+const refusal = "/recording/refusal";
+const changes = new Store({ count: 0 });
+
+/** refuseRecording remembers that the user has declined to be recorded, so that they are not asked again. */
+export function refuseRecording(session: Session): void {
+  session.participation.add(refusal);
+  changes.set({ count: changes.value.count + 1 });
+}
 
 export function isRecorded(view: View, user: string | undefined): boolean {
   return user !== undefined && view.recording?.agreed.includes(user) === true;
@@ -13,6 +20,6 @@ export function isRecorded(view: View, user: string | undefined): boolean {
 
 /** useUndecided reports whether the user is on the stage of a recorded room and has neither agreed nor declined. */
 export function useUndecided(session: Session, view: View): boolean {
-  const refused = useStore(refusals)[view.id];
-  return view.recording?.on === true && onStage(session.role) && !refused && !isRecorded(view, session.me);
+  useStore(changes);
+  return view.recording?.on === true && onStage(session.role) && !isRecorded(view, session.me) && !session.participation.has(refusal);
 }

@@ -46,6 +46,7 @@ export { SpeakerAdvice } from "./speaker-advice.tsx";
 export { LoudAlert, RaidNotice, ToQueue } from "../host/alerts.tsx";
 export { HearingWarning } from "./hearing.tsx";
 export { InterpreterBar } from "./interpreter-bar.tsx";
+export { Declines } from "../host/declines.tsx";
 export { InLine } from "../host/in-line.tsx";
 export { Invite } from "../host/invite.tsx";
 export { BrowserOffer } from "./other-browser.tsx";

@@ -10,7 +10,7 @@ import { localName } from "../../text/language-name.ts";
 import { text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { Dialog } from "../shared/dialog.tsx";
-import { useApp } from "../shared/hooks.ts";
+import { useApp, useStore } from "../shared/hooks.ts";
 
 /** How long after the last key the list is searched: the whole mesh is asked. */
 const searchMs = 300;
@@ -55,6 +55,10 @@ export function Roster({ session, view, choose, only }: Props & { only?: (user: 
       clearTimeout(timer);
     };
   }, [search]);
+  const { listeners, roster } = useStore(session.presence);
+  // The list also has users who only have the room open. They can be recognized while the sample holds every listener.
+  const absent = ({ user, bot }: Present) => !bot && !view.participants[user] && listeners === roster.length && !roster.some((one) => one.user === user);
+  const status = (person: Present) => (absent(person) ? text.people.absent : person.bio || text.roles[roleOf(view, person.user)]);
   const people = list && botsFirst(view, list.people, search).filter(({ user }) => only?.(user) ?? true);
   return (
     <>
@@ -69,7 +73,7 @@ export function Roster({ session, view, choose, only }: Props & { only?: (user: 
               <Avatar user={person.user} name={person.name} picture={person.avatar ?? ""} />
               <span class="row-words">
                 <bdi class="row-name" translate={false}>{person.name}</bdi>
-                <bdi class="soft fine">{view.bots?.[person.user]?.separateVoices ? text.bots.voices : interpreterLabel(view, person.user) || person.bio || text.roles[person.role]}</bdi>
+                <bdi class="soft fine">{view.bots?.[person.user]?.separateVoices ? text.bots.voices : interpreterLabel(view, person.user) || status(person)}</bdi>
               </span>
               <BotTag bot={person.bot} />
             </button>

@@ -13,7 +13,8 @@ import "../../style/recorded.css";
 import { language, list, span, text } from "../../text/text.ts";
 import { Dialog, Footer } from "../shared/dialog.tsx";
 import { Earlier } from "./catch-up.tsx";
-import { isRecorded, refusals, useUndecided } from "./consent.ts";
+import { shownName } from "../shared/names.ts";
+import { isRecorded, refuseRecording, useUndecided } from "./consent.ts";
 import { useAnnouncement, useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Withdraw } from "./withdraw.tsx";
 import type { NoticeProps } from "./notices.tsx";
@@ -35,10 +36,10 @@ export function RecordingSheet({ session, view, close }: Props & { close: () => 
   const says = text.recording;
   const agreed = isRecorded(view, session.me);
   const speaks = onStage(session.role);
-  const missing = Object.entries(view.participants).flatMap(([user, { name }]) => (isRecorded(view, user) ? [] : [name || user]));
+  const missing = Object.entries(view.participants).flatMap(([user, { name }]) => (isRecorded(view, user) ? [] : [shownName(name)]));
   const undecided = useUndecided(session, view);
   const refuse = () => {
-    refusals.set({ [view.id]: true });
+    refuseRecording(session);
     close();
   };
   const playable = joined && !speaks && view.state === "live" && view.recording?.on && view.recording.access !== "private" && playsFrames();
@@ -54,7 +55,7 @@ export function RecordingSheet({ session, view, close }: Props & { close: () => 
       {speaks && door?.reportAudio && <p class="soft">{text.report.evidence}</p>}
       {(agreed || speaks) && (
         <Footer>
-          {agreed ? <Withdraw session={session} room={view.id} removed={() => refusals.set({ [view.id]: true })} /> : <Agree session={session} view={view} />}
+          {agreed ? <Withdraw session={session} room={view.id} removed={() => refuseRecording(session)} /> : <Agree session={session} view={view} />}
           {undecided && (
             <button type="button" class="plain" onClick={refuse}>
               {says.refuse}
@@ -107,7 +108,7 @@ export function Consent({ session, view, open }: NoticeProps): JSX.Element | nul
       </p>
       <div class="actions start">
         <Agree session={session} view={view} />
-        <button type="button" class="plain" onClick={() => refusals.set({ [view.id]: true })}>
+        <button type="button" class="plain" onClick={() => refuseRecording(session)}>
           {says.refuse}
         </button>
       </div>

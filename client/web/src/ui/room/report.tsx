@@ -10,6 +10,7 @@ import { useDraft } from "../shared/draft.ts";
 import { SubmitFooter } from "../shared/footers.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Flag } from "../shared/icons.tsx";
+import { shownName } from "../shared/names.ts";
 
 /** What is sent as the reason: the same word in every language, for the operator who sorts them. */
 const reasons = { harassment: "Harassment", hate: "Hate", spam: "Spam or fraud", danger: "Danger", else: "Other" } as const;
@@ -44,7 +45,7 @@ export function ReportSheet({ session, person, close }: { session: Session; pers
             <option value="">{text.report.nobody}</option>
             {speakers.map(([id, name]) => (
               <option key={id} value={id} translate={false}>
-                {name || id}
+                {shownName(name)}
               </option>
             ))}
           </select>

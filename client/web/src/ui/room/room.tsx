@@ -6,6 +6,7 @@ import type { News } from "../../client/core/news.ts";
 import { nobody } from "../../client/core/presence.ts";
 import { isPrivate, linkOf } from "../../client/core/place.ts";
 import type { Ban } from "../../client/core/problem.ts";
+import { Problem } from "../../client/core/problem.ts";
 import type { View } from "../../client/core/view.ts";
 import { asking, moderates, onStage, pins, place } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
@@ -202,6 +203,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
           </h1>
           <Status session={session} view={view} open={open} />
           {runs && later && <later.InLine session={session} />}
+          {runs && later && <later.Declines session={session} />}
           <div class="room-details">
             <Facts view={view} knowsQueue={runs || place(view, session.me) === view.queue?.waiting} />
             {view.description && <About words={view.description} />}
@@ -314,20 +316,30 @@ function useEnterCreated(session: Session, view: View | null): void {
   }, [session, view?.id]);
 }
 
-/** useLiftedBan opens the room again when the user's ban has been lifted. A banned user has no event feed, so it polls. */
+/** useLiftedBan opens the room again when the node no longer reports the user's ban. A banned user has no event feed, so it polls. */
 function useLiftedBan(room: string, banned: boolean): void {
   const app = useApp();
   useEffect(() => {
     if (!banned) return;
     const check = async () => {
-      const view = document.hidden ? undefined : await app.api.room(room).catch(() => undefined);
-      const { identity, visit } = app.state.value;
-      if (!view || view.removed[identity?.user ?? ""]?.ban || !(await app.api.events(room, "", AbortSignal.timeout(2_000)).catch(() => false))) return;
-      app.state.set({ visit: visit + 1 });
-      app.note(text.gone.unbanned);
+      if (document.hidden) return;
+      try {
+        const { removed } = await app.api.room(room);
+        if (removed[app.state.value.identity?.user ?? ""]?.ban) return;
+        await app.api.events(room, "", AbortSignal.timeout(2_000));
+        app.note(text.gone.unbanned);
+      } catch (error) {
+        if (!(error instanceof Problem && error.status === 404)) return; // a ban ends a private room's link, so its user then needs a new one
+      }
+      app.state.set({ visit: app.state.value.visit + 1 });
     };
-    const timer = setInterval(() => void check(), banCheckMs);
-    return () => clearInterval(timer);
+    const start = () => void check();
+    const timer = setInterval(start, banCheckMs);
+    document.addEventListener("visibilitychange", start);
+    return () => {
+      clearInterval(timer);
+      document.removeEventListener("visibilitychange", start);
+    };
   }, [banned]);
 }
 

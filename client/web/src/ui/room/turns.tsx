@@ -4,6 +4,7 @@ import { moderates } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { span, text } from "../../text/text.ts";
 import { useBusy, useNow } from "../shared/hooks.ts";
+import { shownName } from "../shared/names.ts";
 
 /** How much time the button labelled text.turns.addMinute adds to a turn. */
 const extendSeconds = 60;
@@ -17,7 +18,7 @@ export function Turn({ session, view }: { session: Session; view: View }): JSX.E
   const { rotation } = view;
   if (!rotation) return null;
   const time = span((Date.parse(rotation.until ?? "") - now) / 1000 || 0);
-  const letters = [...(view.participants[rotation.user]?.name ?? rotation.user)];
+  const letters = [...shownName(view.participants[rotation.user]?.name)];
   const name = letters.length > nameMax ? `${letters.slice(0, nameMax - 1).join("")}…` : letters.join("");
   const words = rotation.user === "" ? text.turns.free : rotation.user === session.me ? text.turns.yours({ time }) : text.turns.left({ name, time });
   return (

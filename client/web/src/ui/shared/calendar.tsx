@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import type { View } from "../../client/core/view.ts";
+import { workingKey } from "../../client/core/working-key.ts";
 import { loadInvitation } from "../../client/room/invitations.ts";
 import { useApp } from "./hooks.ts";
 import { text } from "../../text/text.ts";
@@ -18,7 +19,8 @@ export function CalendarLink({ room }: { room: Coming }): JSX.Element | null {
   if (!startsAt || Number.isNaN(Date.parse(startsAt))) return null;
   const save = async () => {
     const { calendarOf } = await import("../../client/core/calendar.ts");
-    const file = calendarOf({ description: "", seq: 0, ...room, startsAt, url: linkTo({ key: loadInvitation(room.id) || loadInvitation(room.series ?? "") }) }, app.clock.now);
+    const key = await workingKey(app.route.base, room.id, [room.id, room.series ?? ""].map(loadInvitation));
+    const file = calendarOf({ description: "", seq: 0, ...room, startsAt, url: linkTo({ key }) }, app.clock.now);
     saveFile(`rotunda-${room.id}.ics`, new Blob([file], { type: "text/calendar;charset=utf-8" }));
   };
   return (
