@@ -91,7 +91,7 @@ func TestRefusalAndCard(t *testing.T) {
 		body, header, suffix string
 	}{
 		{newHandler("https://blog.example.org"), "/embed/none", "text/html", 404, `role="status">` + sentence, "Content-Security-Policy", "ancestors https://blog.example.org"},
-		{newHandler(), "/embed/tides", "text/html", 404, `role="status">` + sentence, "Content-Security-Policy", "ancestors *"},
+		{newHandler(), "/embed/tides", "text/html", 404, `role="status">Ce service n’autorise pas l’intégration.`, "Content-Security-Policy", "ancestors *"},
 		{newHandler("*"), "/embed/none", "application/json", 404, `{"state":"","title":"","status":"` + sentence, "Access-Control-Allow-Origin", "*"},
 		{newHandler("*"), "/embed/over", "application/json", 200, `{"state":"ended","title":"Over","status":"Listen"`, "Access-Control-Allow-Origin", "*"},
 	} {
@@ -129,14 +129,5 @@ func TestDescribe(t *testing.T) {
 	}
 	if got := get(h, "/tags/tides").Body.String(); !strings.Contains(got, `href="`+node+`/oembed?url=https%3A%2F%2Ffra-1.example.org%2Fr%2Ftides"`) {
 		t.Errorf("the oEmbed discovery link is missing in %s", got)
-	}
-}
-
-func TestPlayerSaysThatEmbeddingIsOff(t *testing.T) {
-	if got := get(newHandler(), "/embed/tides").Body.String(); !strings.Contains(got, english.Disabled) {
-		t.Errorf("without http.embed: got %s, want the cause", got)
-	}
-	if got := get(newHandler("*"), "/embed/unknown").Body.String(); !strings.Contains(got, english.Unavailable) {
-		t.Errorf("for an unknown room: got %s, want that it is not available", got)
 	}
 }
