@@ -2,8 +2,9 @@ package embedding
 
 import "html/template"
 
-// style is the subset of the web client's styles that the player needs (client/web/src/style/tokens.css).
-const style = `:root { color-scheme: light dark; font: 16px/1.4 system-ui, sans-serif; --mark: 20px }
+// style is the subset of the web client's styles that the player needs (client/web/src/style/tokens.css). Its scrolling boxes show
+// whole lines, and the question and poll have an arrow, which is covered once the user has scrolled to their end.
+const style = `:root { color-scheme: light dark; font: 100%/1.4 system-ui, sans-serif; --mark: 20px }
 :root { --accent: #a43f24; --on-accent: #fff8ee; --line: #e4d8c6; --paper: #fffaf2; --ink: #2a1f18; --soft: #6b5a4c }
 @media (prefers-color-scheme: dark) { :root { --accent: #ee8a5f; --on-accent: #2a0f05; --line: #40322a; --paper: #171210; --ink: #f6ebdd; --soft: #bca997 } }
 body { box-sizing: border-box; min-block-size: 100vh; margin: 0; padding: 14px 18px; display: grid; grid-template-columns: minmax(0, 1fr); gap: 8px; align-content: center }
@@ -22,7 +23,8 @@ input:has(+ #cc:not([hidden])) { min-inline-size: 48px }
 #cc[aria-pressed=false] { background: none; color: var(--accent) }
 select { min-inline-size: 0; max-inline-size: 10rem; min-block-size: 44px; padding-inline: 6px; border-radius: 12px; text-overflow: ellipsis; font: inherit; font-size: .875rem }
 #language { min-block-size: 24px; border-radius: 8px }
-#captions { block-size: max(2.8rem, 100vh - 122px); overflow-y: auto; overflow-wrap: anywhere; scrollbar-width: thin }
+#captions, #spotlight { line-height: var(--row); overflow-y: auto; overflow-wrap: anywhere; scrollbar-width: thin }
+#captions { --row: 1.375rem; --space: max(2.75rem, 100vh - 122px); block-size: var(--space) }
 #captions p { font-size: 1rem }
 #captions .final { color: inherit }
 #captions bdi { font-weight: 600 }
@@ -32,15 +34,21 @@ select { min-inline-size: 0; max-inline-size: 10rem; min-block-size: 44px; paddi
 .captioned input { flex: 1 }
 .captioned button:first-child { flex: none; min-inline-size: 5rem; padding-inline: 12px }
 .captioned [role=status] { font-size: .75rem }
-#spotlight { max-block-size: max(2.2rem, 100vh - 134px); overflow-y: auto; overflow-wrap: anywhere; scrollbar-width: thin }
-#spotlight p { font-size: .8125rem; line-height: 1.25; font-weight: 600; color: inherit }
+#spotlight { --row: 1rem; --space: max(2rem, 100vh - 134px); max-block-size: var(--space); padding-inline-end: 1rem }
+#spotlight { background: linear-gradient(var(--paper) 0 0) 100% 100% / 1rem 1rem no-repeat local, var(--arrow) 100% 100% / 1rem .5rem no-repeat }
+#spotlight { --arrow: conic-gradient(from -45deg at 50% 100%, var(--accent) 90deg, transparent 0) }
+#spotlight p { font-size: .8125rem; font-weight: 600; color: inherit }
 #spotlight bdi + bdi { margin-inline-start: .5em; font-weight: 400 }
 #spotlight ul { display: flex; flex-wrap: wrap; gap: 0 16px; margin: 0; padding: 0; list-style: none; font-size: .8125rem }
 #spotlight li bdi + bdi { font-weight: 600; color: var(--accent) }
 .spotlit { gap: 2px; padding-block: 6px }
 .spotlit h1 { font-size: 1rem; -webkit-line-clamp: 1 }
 .spotlit [role=status] { font-size: .75rem }
-.spotlit.captioned :is(#spotlight, #captions) { block-size: max(1.4rem, 50vh - 63px) }
+.spotlit.captioned :is(#spotlight, #captions) { --space: max(1.375rem, 50vh - 63px) }
+@supports (top: round(1px, 1px)) {
+  #captions { block-size: round(down, var(--space), var(--row)) }
+  #spotlight { max-block-size: round(down, var(--space), var(--row)) }
+}
 strong { color: var(--ink) }
 footer { display: flex; flex-wrap: wrap; align-items: center; gap: 2px 12px; font-size: .75rem; color: var(--soft) }
 footer p { margin-inline-end: auto }

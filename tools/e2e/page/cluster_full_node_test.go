@@ -27,6 +27,7 @@ func TestWaitingInLine(t *testing.T) {
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.sees("You are number 1 in line")
+	bob.said1("You are number 1 in line")
 	bob.picture("in-line")
 	const offers = `performance.getEntriesByType("resource").filter((r) => r.name.includes("/whep"))`
 	bob.until("has asked twice more", offers+`.length >= 4`, e2e.Patience)

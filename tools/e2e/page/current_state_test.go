@@ -175,6 +175,7 @@ func TestPageFollowsTheRoom(t *testing.T) {
 	p.press("Start listening")
 	p.tapsTwice(p.press, "Ask to speak")
 	p.sees("You are next")
+	p.said1("You are next")
 	p.press("Leave")
 	e2e.Until(t, "leaving has lowered the hand", func() bool {
 		var v struct{ Requests map[string]any }
@@ -195,6 +196,10 @@ func TestPageFollowsTheRoom(t *testing.T) {
 	p.picture("new-host")
 	bob.Call("PUT", path+"/participants/"+ada.User+"/role", `{"role":"host"}`, http.StatusOK, nil)
 	p.holds(`!(` + sheetOpen + `)`)
+	p.menu("Stop speaking")
+	p.sees("You will no longer be a co-host.")
+	p.pressInDialog("Cancel")
+	p.closes()
 	ada.Call("PUT", bobs+"/role", `{"role":"speaker"}`, http.StatusOK, nil)
 	p.sees("Your role is now Speaker")
 	p.run(`![...document.querySelectorAll(".note")].some((e) => e.textContent.includes("Co-host"))`)

@@ -100,6 +100,7 @@ func TestPageQuestionsAndPolls(t *testing.T) {
 	cyd.sees("West 50%")
 	cyd.run(`(h => h.clientHeight > 15 &&
 		getComputedStyle(h).clipPath === "none" && document.documentElement.scrollHeight <= 190)(document.querySelector("h1"))`)
+	cyd.run(`(e => e.clientHeight % parseFloat(getComputedStyle(e).lineHeight) === 0)(document.querySelector("#spotlight"))`) // no line is cut
 	cyd.picture("spotlight-embed")
 	cyd.open("about:blank")
 

@@ -97,6 +97,11 @@ func TestPageReplay(t *testing.T) {
 	l.open(mesh.URLs[0] + "/r/" + room)
 	l.until("plays without the speaker who withdrew", replayFaces+` === "Bob" && `+replayAudio+`.duration > 1`, e2e.Patience)
 	e2e.Until(t, "the preview does not offer a private recording", func() bool { return !bytes.Contains(fetched(t, mesh.URLs[0]+"/r/"+room), []byte("Listen ·")) })
+	l.press("Share")
+	l.press("Share a passage")
+	l.press("Copy link")
+	l.sees("This replay is private, so the link works only for its owner.")
+	l.press("Cancel")
 	l.noErrors()
 	l.restoresEmptyReplay(ada, path) // the browser logs its 404 as an error
 

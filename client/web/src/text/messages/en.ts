@@ -283,6 +283,7 @@ export default {
     bannedNetwork: "Same network as a banned user",
     hintLead: "This is only a hint. Many people can share a name or a network.",
     raidChip: "Raid protection",
+    stepDownLead: "You will no longer be a co-host. Only the host can give you that role again.",
     cohostLead: "A co-host can approve, mute, remove and ban people, and edit the room.",
   },
   queue: {
@@ -832,6 +833,7 @@ export default {
     passageLead: "Drag the handles to choose the passage.",
     passageStart: "Start of the passage",
     passageEnd: "End of the passage",
+    ownerOnly: "This replay is private, so the link works only for its owner.",
     passageGone: "The passage in this link is no longer part of the replay.",
     manage: "Manage",
     download: "Download {format}",

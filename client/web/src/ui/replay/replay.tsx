@@ -211,7 +211,6 @@ interface RecordingProps {
 /** Recording is the part of the page that follows the playback position. */
 function Recording({ session, view, recorded, original, language, edition, editor, retry, mode, open, buttons }: RecordingProps): JSX.Element {
   const linkTo = useRoomLink(view);
-  const copy = useCopy();
   const { sources, download, mp3 } = useFile(session, view.id, recorded, edition, language);
   const playback = usePlayback(recorded, sources, session.shown.value.bookmark);
   usePlaybackKeys(playback);
@@ -219,6 +218,8 @@ function Recording({ session, view, recorded, original, language, edition, edito
   const { title } = detailsOf(view);
   useLockScreen(playback, title, hostName(view), linkOf(location.origin, view.id));
   const invitation = useInvitation(view);
+  const warning = recorded.access === "private" ? text.replay.ownerOnly : view.visibility === "private" && invitation === "" ? text.admission.closed : "";
+  const copy = useCopy(warning);
   const link = (query: string) => linkTo({ key: invitation }, query + (query && language && `&lang=${language}`));
   const approvedPins = () => pinsOf(view).filter(({ approved }) => approved);
   const pins = useMemo(() => placed(recorded, approvedPins()), [recorded, view]);
@@ -269,6 +270,7 @@ function Recording({ session, view, recorded, original, language, edition, edito
       {mode === "share" && (
         <ShareSheet
           title={title}
+          warning={warning}
           url={link("")}
           moment={link(momentOf(recorded, playback.position))}
           opus={download}
@@ -276,7 +278,6 @@ function Recording({ session, view, recorded, original, language, edition, edito
           choosePassage={unplayable || recorded.duration <= trimMin ? null : () => open("passage")}
           close={() => open(null)}
         >
-          {view.visibility === "private" && invitation === "" && <p class="soft fine">{text.admission.closed}</p>}
           {admits(session, view) && <Admission session={session} view={view} invitation={invitation} />}
         </ShareSheet>
       )}

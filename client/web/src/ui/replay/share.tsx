@@ -9,6 +9,7 @@ import { Brackets, Download } from "./icons.ts";
 
 interface Props {
   title: string;
+  warning: string; // says who cannot open the links; empty if anyone can
   url: string;
   moment: string; // the link to the playback position
   opus: string | null; // the URLs of the downloads; null if unavailable
@@ -19,11 +20,12 @@ interface Props {
 }
 
 /** ShareSheet offers a replay's links and downloads. */
-export function ShareSheet({ title, url, moment, opus, mp3, choosePassage, close, children }: Props): JSX.Element {
-  const copy = useCopy();
+export function ShareSheet({ title, warning, url, moment, opus, mp3, choosePassage, close, children }: Props): JSX.Element {
+  const copy = useCopy(warning);
   const send = () => void navigator.share({ title, url }).then(close, () => undefined); // the user may cancel
   return (
     <Dialog title={text.room.share} close={close}>
+      {warning && <p class="soft">{warning}</p>}
       <div class="stack">
         {"share" in navigator && <MenuItem icon={<Share />} label={text.share.send} onClick={send} />}
         <MenuItem icon={<Copy />} label={text.share.copy} onClick={() => void copy(url).then(close)} />

@@ -10,7 +10,7 @@ import { text } from "../../text/text.ts";
 import { ActionButton } from "../shared/action-button.tsx";
 import { useBottomBar } from "../shared/bottom-bar.ts";
 import { Dialog, Footer } from "../shared/dialog.tsx";
-import { useApp, useBusy, useLater, useStore } from "../shared/hooks.ts";
+import { useAnnouncement, useApp, useBusy, useLater, useStore } from "../shared/hooks.ts";
 import { Check, Cross, Door, Hand, HandDown, Play, Smile, Waveform } from "../shared/icons.tsx";
 import { leaveRoom } from "./leave-room.ts";
 import { ifAbleToSpeak } from "./may-speak.ts";
@@ -20,7 +20,7 @@ import { Legal } from "../shared/legal.tsx";
 import { NameField, useName } from "../shared/name.tsx";
 import { Reactions } from "./reactions.tsx";
 import { Wait } from "../shared/wait.tsx";
-import { Notices } from "./notices.tsx";
+import { milestone, Notices } from "./notices.tsx";
 
 /** Dock is the bar at the thumb: what this person can do now, in one row. Whatever there is to say about it stands above the row. */
 export function Dock({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
@@ -45,6 +45,8 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
   const [reacting, setReacting] = useState(false);
   const inviter = session.me === undefined ? undefined : view.invitations[session.me]?.by;
   const waiting = place(view, session.me);
+  const position = inviter !== undefined || waiting === 0 ? "" : waiting === 1 ? text.room.next : text.room.place({ n: waiting });
+  useAnnouncement(position, milestone(waiting));
   const reacts = mayReact(view, session.role);
   const leave = () => (session.role === "host" ? open({ is: "leave" }) : leaveRoom(app, session));
   const prompt = blocked ? <Resume session={session} /> : inviter !== undefined && <Invitation session={session} open={open} />;
@@ -55,9 +57,9 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
         <Missed session={session} />
         {inviter !== undefined && !assignment(view, session.me) && <p>{text.room.invited({ name: view.participants[inviter]?.name ?? inviter })}</p>}
         {inviter !== undefined && view.questions && !assignment(view, session.me) && <p class="soft">{text.questions.reveals}</p>}
-        {inviter === undefined && waiting > 0 && (
+        {position !== "" && (
           <p>
-            {waiting === 1 ? text.room.next : text.room.place({ n: waiting })}
+            {position}
             <span class="soft">
               <Wait view={view} place={waiting} />
               {unmutesAtTurn && <> {text.turns.opens}</>}

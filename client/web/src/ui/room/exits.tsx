@@ -4,7 +4,7 @@ import { assignment } from "../../client/core/interpretation.ts";
 import { onStage } from "../../client/core/view.ts";
 import { text } from "../../text/text.ts";
 import { Handoff, isHandingOff } from "../host/handoff.tsx";
-import { ConfirmFooter } from "../shared/footers.tsx";
+import { Confirmation, ConfirmFooter } from "../shared/footers.tsx";
 import { useBusy, useStore } from "../shared/hooks.ts";
 import { Steps, Stop } from "../shared/icons.tsx";
 import { stepDown } from "./step-down.ts";
@@ -15,6 +15,7 @@ import type { StatusProps } from "./sheets.ts";
 export function Exits({ session, view, open }: StatusProps): JSX.Element | null {
   const { joined } = useStore(session.shown);
   const [busy, run] = useBusy();
+  const [asking, setAsking] = useState(false);
   const act = (work: () => Promise<void>) => void run(work).then((done) => done && open(null));
   if (!joined && view.state !== "live") return null;
   const owner = view.standIn?.for;
@@ -25,13 +26,18 @@ export function Exits({ session, view, open }: StatusProps): JSX.Element | null 
   );
   if (!onStage(session.role)) return reclaim ? <div class="stack">{reclaim}</div> : null;
   if (session.role !== "host") {
+    const interprets = assignment(view, session.me) !== "";
+    const label = interprets ? text.interpretation.stop : text.room.stepDown;
+    const loss = interprets ? text.interpretation.stopLead : session.role === "cohost" ? text.moderation.stepDownLead : ""; // a speaker can ask again
+    const stop = () => act(() => stepDown(session));
     return (
       <div class="stack">
         {reclaim}
-        <button type="button" class="plain" disabled={busy} onClick={() => act(() => stepDown(session))}>
+        <button type="button" class="plain" disabled={busy} onClick={loss === "" ? stop : () => setAsking(true)}>
           <Steps />
-          {assignment(view, session.me) ? text.interpretation.stop : text.room.stepDown}
+          {label}
         </button>
+        {asking && loss !== "" && <Confirmation label={label} lead={loss} busy={busy} confirm={stop} cancel={() => setAsking(false)} />}
       </div>
     );
   }
