@@ -18,6 +18,7 @@ div { display: flex; gap: 16px; align-items: center }
 button { min-inline-size: 8rem; min-block-size: 44px; padding: 0 20px; border: 0; border-radius: 22px; font: inherit; font-weight: 600; cursor: pointer; background: var(--accent); color: var(--on-accent) }
 input { min-inline-size: 0; inline-size: 100%; max-inline-size: 160px; accent-color: var(--accent) }
 @media (max-width: 400px) { body { padding: 8px 12px; gap: 4px } h1 { font-size: 1rem } p { font-size: .8125rem } div { gap: 8px } }
+#controls { position: sticky; inset-block-end: 0; background: var(--paper) }
 input:has(+ #cc:not([hidden])) { min-inline-size: 48px }
 #cc { flex: none; min-inline-size: 44px; padding: 0; border: 2px solid var(--accent); border-radius: 12px }
 #cc[aria-pressed=false] { background: none; color: var(--accent) }

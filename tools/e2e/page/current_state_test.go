@@ -184,10 +184,12 @@ func TestPageFollowsTheRoom(t *testing.T) {
 	})
 	p.press("Start listening")
 
-	ada.Call("POST", path+"/polls", `{"text":"Which sea?","options":["Baltic Sea near Gotland","Black","Coral","Irish","North Sea near Norway","Red"],"live":true}`, http.StatusOK, nil)
+	ada.Call("POST", path+"/polls", `{"text":"Which sea?","options":["Baltic Sea near Gotland","Mediterranean","Coral","Irish","North Sea near Norway","Red"],"live":true}`, http.StatusOK, nil)
 	p.press("Coral")
 	p.sees("100%")
 	p.holds(`(e => e.scrollHeight <= e.clientHeight)(document.querySelector(".spotlight"))`)
+	p.run(layoutScript)
+	p.run(`brokenWords().length === 0`)
 	p.picture("poll-result")
 
 	stage(bob, ada, room)
