@@ -9,6 +9,7 @@ const guards = new WeakMap<Session, { buttons: number; check: () => void }>();
  * microphone that sends while no mute button is displayed, whatever has opened it or removed the button. It returns the session.
  */
 export function guardMicrophone(session: Session): Session {
+  if (guards.has(session)) return session;
   const enforce = () => guard.buttons === 0 && (isOpen(voiceOf(session)) || session.shown.value.playing) && session.closeMicrophone();
   // The check runs after the pending render, which may add the button or replace it with another.
   const guard = { buttons: 0, check: () => queueMicrotask(enforce) };

@@ -58,7 +58,7 @@ export function Room({ room }: { room: string }): JSX.Element {
     if (beside) setColumn(sheet !== null || !column);
     setSheet(beside ? null : next);
   };
-  const session = useMemo(() => app.background.of(room) ?? guardMicrophone(app.enter(room)), [room]);
+  const session = useMemo(() => guardMicrophone(app.background.of(room) ?? app.enter(room)), [room]);
   const told = useRef(new Map<string, string>());
   useEffect(
     () =>
