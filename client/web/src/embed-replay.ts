@@ -9,10 +9,20 @@ import type { EmbedLanguage } from "./embed-language.ts";
 
 const files = { opus: "recording.opus", m4a: "recording.m4a", mp3: "recording/files/replay.mp3" };
 
+/** The first retry after a failed load comes after one to two times this delay. The player's polls make the later ones. */
+const retryMs = 2_000;
+
+/** answers reports whether a node serves a file or says that it has none, as opposed to failing. */
+const answers = (url: string): Promise<boolean> =>
+  fetch(url, { method: "HEAD", signal: AbortSignal.timeout(10_000) }).then(
+    ({ ok, status }) => ok || status === 404,
+    () => false,
+  );
+
 interface Options {
   api: RoomApi;
   languages: EmbedLanguage;
-  words: Record<"unsupported" | "refused", string>;
+  words: Record<"unsupported" | "refused" | "retrying", string>;
   /** urlOf returns the URL of one of the room's files at the current node. */
   urlOf: (file: string) => string;
   /** failed is called when playback fails, which may mean that the node or the replay is gone. */
@@ -24,6 +34,8 @@ export class EmbedReplay {
   readonly #place = document.querySelector<HTMLElement>("#replay")!;
   readonly #options: Options;
   #audio: HTMLAudioElement | undefined; // set while the replay is shown or loads
+  #retried = false;
+  #answered = false; // the last load failed although the node answered
 
   constructor(options: Options) {
     this.#options = options;
@@ -48,10 +60,10 @@ export class EmbedReplay {
   }
 
   hide(): void {
+    this.#place.replaceChildren();
     if (!this.#audio) return;
     this.#audio.pause();
     this.#audio = undefined;
-    this.#place.replaceChildren();
     this.#options.languages.update();
   }
 
@@ -60,14 +72,25 @@ export class EmbedReplay {
     const audio = Object.assign(document.createElement("audio"), { controls: true, preload: "metadata" });
     const say = (textContent: string) => this.#audio === audio && this.#place.replaceChildren(Object.assign(document.createElement("p"), { textContent }));
     this.#audio = audio;
-    const index = await api.recorded().catch((error: unknown) => {
-      if (error instanceof Problem && error.final) say(words.refused);
-      if (this.#audio === audio) this.#audio = undefined; // the next call of show tries again
-    });
+    const fail = (final: boolean) => {
+      if (this.#audio !== audio) return;
+      say(final ? words.refused : words.retrying);
+      this.#audio = undefined; // the next call of show tries again
+      if (!final && !this.#retried) setTimeout(failed, retryMs * (1 + Math.random()));
+      this.#retried = true;
+    };
+    const index = await api.recorded().catch((error: unknown) => fail(error instanceof Problem && error.final));
     if (!index || this.#audio !== audio) return;
-    audio.append(...replayFormats(index.mp3Ready).map((format) => Object.assign(document.createElement("source"), { src: urlOf(files[format]) })));
+    const urls = replayFormats(index.mp3Ready).map((format) => urlOf(files[format]));
+    audio.append(...urls.map((src) => Object.assign(document.createElement("source"), { src })));
     if (!audio.lastElementChild) return void say(words.unsupported);
-    audio.lastElementChild.addEventListener("error", () => say(words.unsupported)); // the node has none of the formats that this browser plays
+    // The element does not say why it failed. The browser is at fault only if that happens twice while the node answers.
+    audio.lastElementChild.addEventListener("error", async () => {
+      const before = this.#answered;
+      this.#answered = (await Promise.all(urls.map(answers))).every(Boolean);
+      if (before && this.#answered) say(words.unsupported);
+      else fail(false);
+    });
     this.#place.replaceChildren(audio);
     countPlay(audio, api);
     // Only one failure is reported until the audio plays again, because show retries.

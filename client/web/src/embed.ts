@@ -31,7 +31,7 @@ const namesMax = 6;
 const { room: id = "", card: first = "{}", words = "{}" } = document.body.dataset;
 const says = JSON.parse(words) as CaptionWords &
   Record<"listen" | "pause" | "delayed" | "bot" | "voices" | "attendance" | "noInterpreter" | "unsupported" | "locked" | "refused", string> &
-  Record<"next" | "ended" | "inLine", string>;
+  Record<"next" | "ended" | "inLine" | "retrying" | "disconnected", string>;
 const place = placeOf(location.href);
 const mediaSession = new URLSearchParams(location.search).get("media-session") !== "false";
 const source = new CardSource(location.href, id);
@@ -132,7 +132,7 @@ function explain(error: unknown, locked: boolean): string {
   if (!playsLive()) return says.unsupported;
   if (locked) return says.locked;
   if (error instanceof Problem && error.final) return says.refused;
-  return error instanceof Error ? error.message : String(error);
+  return says.disconnected;
 }
 
 /** stop stops playback. It also disconnects, unless captions are on. reason replaces the room's status. */

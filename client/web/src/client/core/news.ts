@@ -11,7 +11,7 @@ export type News =
   | { is: "you-off-stage" }
   | { is: "you-denied"; reason: string } // "": none was given
   | { is: "you-muted"; reason: string } // by somebody else
-  | { is: "you-auto-muted" } // by the room's policy: the microphone connected, or another turn started
+  | { is: "you-auto-muted"; name?: string } // by the room's policy: the microphone connected, or the named user took the floor
   | { is: "you-invited"; language?: string } // language is set for an invitation to interpret
   | { is: "you-interpret"; language: string } // the user is muted, and now speaks into this channel
   | { is: "you-relieved"; name: string } // muted because the other interpreter took over
@@ -112,6 +112,8 @@ function ofMute(view: View, change: Change | null, me: string, previous?: Change
   const language = assignment(view, me);
   const partner = Object.entries(view.participants).find(([user]) => language && user !== me && assignment(view, user) === language)?.[1];
   if (partner && (change ? automatic && change.type === "muted" && !connected : !partner.muted)) return { is: "you-relieved", name: partner.name };
+  const by = view.participants[change?.by ?? ""];
+  if (by?.role === "speaker" && view.policy?.floorLock) return { is: "you-auto-muted", name: by.name }; // a speaker can mute others in no other way
   return automatic ? { is: "you-auto-muted" } : { is: "you-muted", reason: reasonOf(change, "muted", me) };
 }
 

@@ -137,6 +137,7 @@ export interface View {
   moreBans?: number; // the number of older bans, for hosts
   policy?: {
     speakersMax?: number; requests?: Asking; reactions?: "everyone" | "stage" | "nobody"; turnSeconds?: number; quality?: AudioQuality;
+    floorLock?: boolean;
     loudnessCeiling?: "on" | "off"; // the default is on
   } & AudiencePolicy;
   askers?: string[];
@@ -161,6 +162,8 @@ export interface View {
   admission?: { signedIn: boolean; members: string[]; link: string; retired?: boolean }; // of a private room, for its host and co-hosts; link is the hash of the key
   speakerLink?: { by: string; at: string } | null;
   revoked?: Partial<Record<LinkKind, { user: string; name?: string; at: string; ban?: boolean }>>; // ended by a ban or with their creator's role; for moderators
+  floor?: string; // the user whose microphone is open, while only one may be
+  silenced?: string[]; // listeners who cannot unmute on stage; only they and moderators see this
   exempted?: string[]; // listeners who will have no loudness ceiling on stage
   invitations: Record<string, { by: string; at: string }>;
   pins: Record<string, Pin>;
