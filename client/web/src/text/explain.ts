@@ -1,6 +1,7 @@
 import type { Ban } from "../client/core/problem.ts";
 import { Problem, Said } from "../client/core/problem.ts";
 import { inWebView } from "../client/media/platform.ts";
+import { refusals } from "./refusals.ts";
 import { locale, text } from "./text.ts";
 
 /** explain returns a translated message for an error. A node's own messages are meant for programs and logs. */
@@ -39,40 +40,11 @@ export function explainBan(ban: Ban): string {
   return parts.filter(Boolean).join(" · ");
 }
 
-/** refusal returns the message for a node's problem type. */
-function refusal({ slug, code, retryAt, ban, message }: Problem): string {
-  const say = text.refused;
+/** refusal returns the message for a node's problem. Its cause is more exact than its type, and a proxy's response has neither. */
+function refusal({ status, slug, code, retryAt, ban }: Problem): string {
   if (ban) return explainBan(ban);
-  switch (slug) {
-    case "invalid":
-      return code === "too-long" ? say.long : code === "blank" ? say.blank : code === "not-a-link" ? say.notALink : say.invalid;
-    case "forbidden": // a raid and a lock have no problem types of their own
-      return message.includes("cannot join during a raid") ? say.raid : message.includes("room is locked") ? say.locked : say.forbidden;
-    case "operator-only":
-    case "wrong-room":
-    case "may-not-create":
-      return say.forbidden;
-    case "banned":
-    case "banned-everywhere":
-      return text.gone.banned;
-    case "new-guest":
-      return say.newGuest;
-    case "account-required":
-      return say.account;
-    case "guests-off":
-      return text.name.accounts;
-    case "unknown-room":
-      return text.gone.unknown;
-    case "full":
-      return retryAt ? text.trouble.budget({ time: new Date(retryAt + 59_999).toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" }) }) : say.full;
-    case "unplayable":
-      return text.browser.noAudio;
-    case "outcome-unknown":
-      return text.trouble.slow;
-    case "log-unavailable":
-      return say.unavailable;
-    case "ended":
-      return text.news.ended;
-  }
-  return text.trouble.unknown;
+  if (retryAt) return text.trouble.budget({ time: new Date(retryAt + 59_999).toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" }) });
+  if (slug === "unplayable") return text.browser.noAudio; // the client raises this one itself
+  const { types, causes } = refusals(text);
+  return causes[code] ?? types[slug] ?? (status >= 502 ? text.refused.temporary : text.trouble.unknown);
 }

@@ -20,7 +20,7 @@ export function tell(news: News): string {
     case "you-muted":
       return news.reason === "" ? say.youMuted : say.youMutedFor({ reason: news.reason });
     case "you-auto-muted":
-      return text.room.muted;
+      return news.name ? say.floorTaken({ name: news.name }) : text.room.muted;
     case "you-invited":
       return news.language ? text.interpretation.youInvited : say.youInvited;
     case "you-interpret":

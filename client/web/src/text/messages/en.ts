@@ -403,6 +403,7 @@ export default {
   },
 
   turns: {
+    floor: "{name} has the floor.",
     title: "Turns",
     lead: "People who ask to speak go on stage one at a time, with the same time limit.",
     seconds: "Turn length",
@@ -647,6 +648,7 @@ export default {
   },
 
   news: {
+    floorTaken: "{name} has the floor, so you are muted.",
     raised: "{name} asked to speak.",
     onStage: "{name} is on stage.",
     offStage: "{name} left the stage.",
@@ -681,6 +683,23 @@ export default {
   },
 
   refused: {
+    floorTaken: "Someone else has the floor. Wait until they mute.",
+    stageFull: "The stage is full.",
+    off: "This service does not offer that feature.",
+    missing: "That does not exist, or it was deleted.",
+    conflict: "That is not possible in the room’s current state.",
+    tooFast: "There were too many requests. Wait a moment and try again.",
+    overloaded: "The server is busy. Try again in a moment.",
+    elsewhere: "The room’s servers cannot be reached from here right now.",
+    temporary: "That is temporarily unavailable. Try again in a few minutes.",
+    tooLarge: "That is too large to send.",
+    reload: "The server did not understand the request. Reload the page.",
+    internal: "The server had an error. If it happens again, contact support.",
+    mayNotCreate: "You are not allowed to start rooms on this service.",
+    notLive: "The room is not live.",
+    notOver: "That is available after the room ends.",
+    tooManyTabs: "You or your network have too many rooms open. Close one and try again.",
+    noLanguage: "The room is not available in that language.",
     long: "That text is too long.",
     blank: "This field cannot be blank.",
     forbidden: "You do not have permission to do that.",
@@ -1024,6 +1043,7 @@ export default {
     orSignIn: "If you have an account, sign in.",
   },
   devices: {
+    providerLead: "This browser forgets your name and your links to private rooms. Your account’s sign-out page opens in a new tab.",
     add: "Use on another device",
     addLead: "Scan this code with your other device, or open the link there. You stay signed in here.",
     secret: "Don't share it: anyone who uses it can act as you. It works once, for 10 minutes.",

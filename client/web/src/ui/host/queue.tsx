@@ -12,6 +12,7 @@ import type { Chosen } from "../room/sheets.ts";
 import { addressOf } from "../room/pins.tsx";
 import { Wait } from "../shared/wait.tsx";
 import { Marks } from "./marks.tsx";
+import { isSilenced, whyNoPlace } from "../room/offers.ts";
 
 /** Queue is what hosts and co-hosts see of those who ask to speak, in the order in which they asked. */
 export function Queue({ session, view, choose }: { session: Session; view: View; choose: (person: Chosen) => void }): JSX.Element {
@@ -21,10 +22,11 @@ export function Queue({ session, view, choose }: { session: Session; view: View;
   return (
     <section class="queue" aria-label={text.queue.title}>
       {requests[0] && <Heading session={session} view={view} />}
+      {requests[0] && whyNoPlace(view) && <p class="soft fine">{whyNoPlace(view)}</p>}
       <ol>
         {requests.map((request) => (
           <li key={request.user}>
-            <Request session={session} request={request} since={ago(request.at, now, "short")} choose={() => choose(request)} />
+            <Request session={session} view={view} request={request} since={ago(request.at, now, "short")} choose={() => choose(request)} />
           </li>
         ))}
       </ol>
@@ -136,8 +138,8 @@ function Invited({ session, view }: { session: Session; view: View }): JSX.Eleme
   );
 }
 
-function Request(props: { session: Session; request: SpeakRequest & Chosen; since: string; choose: () => void }): JSX.Element {
-  const { session, request, since, choose } = props;
+function Request(props: { session: Session; view: View; request: SpeakRequest & Chosen; since: string; choose: () => void }): JSX.Element {
+  const { session, view, request, since, choose } = props;
   const { user, name, bot, newGuest, note } = request;
   const [busy, run] = useBusy();
   return (
@@ -147,7 +149,8 @@ function Request(props: { session: Session; request: SpeakRequest & Chosen; sinc
         <span class="request-words">
           <bdi class="request-name" translate={false}>{name}</bdi>
           <span class="soft">
-            <BotTag bot={bot} /> {newGuest && <span class="tag">{text.queue.newGuest}</span>} <bdi>{note || since}</bdi>
+            <BotTag bot={bot} /> {newGuest && <span class="tag">{text.queue.newGuest}</span>}{" "}
+            {isSilenced(view, user) && <span class="tag">{text.moderation.silenced}</span>} <bdi>{note || since}</bdi>
           </span>
         </span>
       </button>
@@ -157,7 +160,7 @@ function Request(props: { session: Session; request: SpeakRequest & Chosen; sinc
       <button
         type="button"
         class="round primary"
-        disabled={busy}
+        disabled={busy || whyNoPlace(view) !== ""}
         aria-label={text.queue.approve({ name })}
         title={text.queue.approveShort}
         onClick={() => void run(() => session.api.approve(user))}

@@ -14,6 +14,7 @@ import { useAnnouncement, useApp, useBusy, useLater, useStore } from "../shared/
 import { Check, Cross, Door, Hand, HandDown, Play, Smile, Waveform } from "../shared/icons.tsx";
 import { leaveRoom } from "./leave-room.ts";
 import { ifAbleToSpeak } from "./may-speak.ts";
+import { isSilenced, whyNoPlace, whyNotAsk } from "./offers.ts";
 import type { Sheet } from "./sheets.ts";
 import { MicrophoneButton } from "./microphone.tsx";
 import { Legal } from "../shared/legal.tsx";
@@ -45,7 +46,8 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
   const [reacting, setReacting] = useState(false);
   const inviter = session.me === undefined ? undefined : view.invitations[session.me]?.by;
   const waiting = place(view, session.me);
-  const position = inviter !== undefined || waiting === 0 ? "" : waiting === 1 ? text.room.next : text.room.place({ n: waiting });
+  const skipped = !!view.rotation && isSilenced(view, session.me);
+  const position = inviter !== undefined || waiting === 0 ? "" : skipped ? text.moderation.youSilenced : waiting === 1 ? text.room.next : text.room.place({ n: waiting });
   useAnnouncement(position, milestone(waiting));
   const reacts = mayReact(view, session.role);
   const leave = () => (session.role === "host" ? open({ is: "leave" }) : leaveRoom(app, session));
@@ -56,17 +58,18 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
       <div class="dock-words">
         <Missed session={session} />
         {inviter !== undefined && !assignment(view, session.me) && <p>{text.room.invited({ name: view.participants[inviter]?.name ?? inviter })}</p>}
+        {inviter !== undefined && whyNoPlace(view) && <p class="soft">{whyNoPlace(view)}</p>}
         {inviter !== undefined && view.questions && !assignment(view, session.me) && <p class="soft">{text.questions.reveals}</p>}
         {position !== "" && (
           <p>
             {position}
-            <span class="soft">
+            <span class="soft" hidden={skipped}>
               <Wait view={view} place={waiting} />
               {unmutesAtTurn && <> {text.turns.opens}</>}
             </span>
           </p>
         )}
-        {view.rotation && inviter === undefined && waiting === 0 && !onStage(session.role) && mayAsk(view, session.me) && <p class="soft">{text.turns.opens}</p>}
+        {view.rotation && inviter === undefined && waiting === 0 && !onStage(session.role) && !whyNotAsk(view, session.me) && <p class="soft">{text.turns.opens}</p>}
       </div>
       {reacting && reacts && <Reactions session={session} />}
       {prompt && speaks && <div class="dock-row">{prompt}</div>}
@@ -218,12 +221,13 @@ function Rules({ rules, agree, close }: { rules: string; agree: () => void; clos
 export function Invitation({ session, open }: { session: Session; open: (sheet: Sheet) => void }): JSX.Element {
   const [busy, run] = useBusy();
   const me = session.me ?? "";
+  const { view } = session.shown.value;
   return (
     <>
       <ActionButton
         icon={<Check />}
-        label={assignment(session.shown.value.view, me) ? text.interpretation.accept : text.room.accept}
-        disabled={busy}
+        label={assignment(view, me) ? text.interpretation.accept : text.room.accept}
+        disabled={busy || (view !== null && whyNoPlace(view) !== "")}
         onClick={() => void run(() => ifAbleToSpeak(open, () => session.api.accept(me)))}
       />
       <button
@@ -256,8 +260,8 @@ function HandUp({ session, open }: { session: Session; open: (sheet: Sheet) => v
 /** Ask raises the hand. */
 function Ask({ session, view, open }: Parameters<typeof Dock>[0]): JSX.Element {
   const [busy, run] = useBusy();
-  const reason = view.raid ? text.room.raided : view.policy?.requests === "closed" ? text.room.closed : text.room.invitedOnly;
-  if (!mayAsk(view, session.me)) return <p class="dock-closed">{reason}</p>;
+  const reason = whyNotAsk(view, session.me);
+  if (reason) return <p class="dock-closed">{reason}</p>;
   const ask = () => session.ask("", { unmuteAtTurn: !!view.rotation }); // Inside shows that rule above this button
   return <ActionButton icon={<Hand />} label={text.room.ask} disabled={busy} onClick={() => void run(() => ifAbleToSpeak(open, ask))} />;
 }

@@ -11,6 +11,7 @@ import { ownMicrophone } from "../shared/own-microphone.tsx";
 import { useUndecided } from "./consent.ts";
 import { ifAbleToSpeak } from "./may-speak.ts";
 import { showsMuteButton } from "./microphone-guard.ts";
+import { isSilenced, whyNotUnmute } from "./offers.ts";
 import type { Sheet } from "./sheets.ts";
 import { useUnheard } from "./unheard.ts";
 import { isOpen } from "../../client/core/voice.ts";
@@ -33,7 +34,8 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
   const muted = !isOpen(voice);
   const connected = state.microphone === "on" && state.voice.at === "up" && !state.silent && !state.restarts;
   const silenced = useSilenced(session, view);
-  const usable = (connected && !silenced) || !muted; // a speaker can mute during an outage
+  const refusal = muted ? whyNotUnmute(view, session.me) : "";
+  const usable = (connected && !refusal) || !muted; // a speaker can mute during an outage
   useEffect(() => {
     for (const stale of muted ? [text.backstage.live] : [text.announce.micOn, text.backstage.liveMuted]) app.unsay(stale);
   }, [app, muted]);
@@ -48,7 +50,7 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
     if (connected && opening.current && muted) app.say(text.announce.micOn);
     if (connected) opening.current = false;
   }, [connected]);
-  const direct = (app.started === view.id || view.rotation?.user === session.me) && !push && !state.elsewhere && !silenced;
+  const direct = (app.started === view.id || view.rotation?.user === session.me) && !push && !state.elsewhere && !refusal;
 
   const press = () => {
     if (state.microphone === "off") {
@@ -93,6 +95,7 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
     : state.elsewhere ? text.room.elsewhere
     : state.interrupted ? text.room.interrupted
     : state.wasAway ? text.room.wasAway
+    : state.microphone === "on" ? refusal
     : "";
   useLayoutEffect(() => microphoneNotice.set({ fault: reason ? "" : words.warning, state: reason, talking: connected && muted && state.mutedHint }));
   useLayoutEffect(() => () => microphoneNotice.set(noNotice), []);
@@ -144,7 +147,7 @@ function useAnnouncedVoice(status: string, open: boolean, warns: boolean): void 
 /** useSilenced reports whether a moderator keeps the user muted, and announces when that begins and ends. */
 function useSilenced(session: Session, view: View): boolean {
   const app = useApp();
-  const silenced = view.participants[session.me ?? ""]?.silenced === true;
+  const silenced = isSilenced(view, session.me);
   const before = useRef(false);
   useEffect(() => {
     app.unsay(silenced ? text.moderation.youReleased : text.moderation.youSilenced);

@@ -11,6 +11,7 @@ import { text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { Dialog } from "../shared/dialog.tsx";
 import { useApp, useStore } from "../shared/hooks.ts";
+import { isSilenced } from "./offers.ts";
 
 /** How long after the last key the list is searched: the whole mesh is asked. */
 const searchMs = 300;
@@ -75,6 +76,7 @@ export function Roster({ session, view, choose, only }: Props & { only?: (user: 
                 <bdi class="row-name" translate={false}>{person.name}</bdi>
                 <bdi class="soft fine">{view.bots?.[person.user]?.separateVoices ? text.bots.voices : interpreterLabel(view, person.user) || status(person)}</bdi>
               </span>
+              {isSilenced(view, person.user) && <span class="tag">{text.moderation.silenced}</span>}
               <BotTag bot={person.bot} />
             </button>
           </li>

@@ -25,6 +25,7 @@ import { interpreterLabel } from "./people.tsx";
 import { lastingRole } from "../shared/ownership.ts";
 import { MenuItem, MoreOptions } from "../shared/menu-item.tsx";
 import type { Chosen } from "./sheets.ts";
+import { isSilenced, whyNoPlace } from "./offers.ts";
 
 /** An action that the moderator must confirm. */
 type Confirmable = "remove" | "ban" | "cohost" | "host";
@@ -84,6 +85,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
         <div>
           <p class="soft">
             <span class={moderates(role) ? "role-badge" : undefined}>{interpreterLabel(view, person.user) || text.roles[role]}</span>
+            {isSilenced(view, person.user) && ` · ${text.moderation.silenced}`}
             {view.invitations[person.user] && ` · ${text.person.invited}`} <BotTag bot={bot} />
           </p>
           <Marks of={listed} />
@@ -189,8 +191,10 @@ function UsualCommands({ session, view, person, confirm, close }: CommandProps):
       ) : (
         <div class="stack">
           {view.requests[user]
-            ? button(<Check />, text.queue.approve({ name }), () => session.api.approve(user))
+            ? button(<Check />, text.queue.approve({ name }), () => session.api.approve(user), whyNoPlace(view) !== "")
             : button(<Mic />, text.person.invite, () => session.api.invite(user), view.invitations[user] !== undefined)}
+          {whyNoPlace(view) && <p class="soft fine">{whyNoPlace(view)}</p>}
+          {isSilenced(view, user) && <Silence session={session} person={person} silenced close={close} />}
         </div>
       )}
       {demotes && <MenuItem icon={<Door />} label={text.person.remove} onClick={() => confirm("remove")} />}

@@ -61,14 +61,17 @@ function TokenSignOut({ close }: { close: () => void }): JSX.Element {
   const app = useApp();
   const [busy, run] = useBusy();
   const [{ user = "", token = "" } = {}] = useState(app.state.value.identity);
+  const provider = user.startsWith(accountPrefix) ? app.state.value.door?.signOutUrl : undefined;
   const leave = async (everywhere: boolean) => {
+    if (provider) window.open(provider, "_blank", "noopener"); // it needs the tap, and the provider's page has no link back
     if (everywhere) await app.api.request("POST", "/v1/profile/sign-out");
     await signOut().catch(() => undefined); // an earlier guest's cookie would sign the next user in as that guest
     app.signOut();
     close();
     app.note(text.devices.signedOut);
   };
-  const lead = user.startsWith(accountPrefix) ? text.devices.accountLead : user.startsWith(hostLinkPrefix) ? text.devices.hostLinkLead : text.devices.linkLead;
+  const accountLead = provider ? text.devices.providerLead : text.devices.accountLead;
+  const lead = user.startsWith(accountPrefix) ? accountLead : user.startsWith(hostLinkPrefix) ? text.devices.hostLinkLead : text.devices.linkLead;
   return (
     <Dialog title={text.devices.signOut} close={close}>
       <p>{lead}</p>
