@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { following } from "../../client/room/following.ts";
+import { privateRooms } from "../../client/room/invitations.ts";
 import type { Tab } from "../../client/room/lobby.ts";
 import { lobbyOf } from "../../client/room/lobby.ts";
 import "../../style/lobby.css";
@@ -114,7 +115,7 @@ function Tabs({ empty }: { empty: boolean }): JSX.Element | null {
   const { tab } = useStore(wanted);
   const { identity } = useStore(app.state);
   const { hosts } = useStore(following);
-  const useful = { discover: true, following: hosts.length > 0, replays: false, mine: identity !== undefined };
+  const useful = { discover: true, following: hosts.length > 0, replays: false, mine: identity !== undefined || privateRooms().length > 0 };
   const shown = tabs.filter((each) => !empty || useful[each] || each === tab);
   if (shown.length === 1) return null;
   return (
