@@ -114,5 +114,5 @@ func (a *routes) getAttendanceCSV(ctx context.Context, in *api.RoomCall) (*api.C
 			string(e.User), e.Name, e.JoinedAt.Format(time.RFC3339), e.LeftAt.Format(time.RFC3339), strconv.FormatInt(e.Seconds, 10),
 		})
 	}
-	return api.CSVFile("attendance-"+string(s.ID), records)
+	return api.CSVFile("attendance-"+string(s.ID), records), nil
 }

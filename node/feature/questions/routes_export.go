@@ -50,7 +50,7 @@ func (a *routes) exportQuestions(ctx context.Context, in *api.RoomCall) (*api.CS
 			})
 		}
 	}
-	return api.CSVFile("questions-"+string(c.state.ID), records)
+	return api.CSVFile("questions-"+string(c.state.ID), records), nil
 }
 
 func (a *routes) exportPolls(ctx context.Context, in *api.RoomCall) (*api.CSV, error) {
@@ -71,7 +71,7 @@ func (a *routes) exportPolls(ctx context.Context, in *api.RoomCall) (*api.CSV, e
 			records = append(records, []string{strconv.Itoa(int(p.ID)), p.Text, option, strconv.Itoa(p.Counts[i]), timestamp(p.OpenedAt), timestamp(p.ClosedAt)})
 		}
 	}
-	return api.CSVFile("polls-"+string(c.state.ID), records)
+	return api.CSVFile("polls-"+string(c.state.ID), records), nil
 }
 
 func timestamp(t time.Time) string {
