@@ -282,6 +282,15 @@ func (fs *followers) ids() []rotunda.RoomID {
 	return slices.Sorted(maps.Keys(fs.rooms))
 }
 
+// Loaded iterates over the states of the rooms that this node has in memory. It neither loads a room nor keeps one loaded.
+func (c *Control) Loaded(yield func(*room.State) bool) {
+	for _, id := range c.followers.ids() {
+		if s := c.followers.peek(id); s != nil && !yield(s) {
+			return
+		}
+	}
+}
+
 // peek returns the state of a room that is already loaded, or nil.
 func (fs *followers) peek(id rotunda.RoomID) (s *room.State) {
 	if f := fs.loaded(id); f != nil {

@@ -95,7 +95,8 @@ func (d *draft) admit(cmd Command) error {
 func settled(cmd Command) bool {
 	switch cmd.(type) {
 	case End, Erase, CompleteOccurrence, FollowLinks, Enter, RetireLinks, SetAdmission, CloseLink, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, MarkRecordingReady, MarkAttendanceReady, WithdrawConsent, AddWithdrawalKey, Speaking,
-		ReportRun, KeepRecording, RemoveQuestion, ClosePoll, RemovePoll, Forget:
+		ReportRun, KeepRecording, RemoveQuestion, ClosePoll, RemovePoll, Forget,
+		Unpin:
 		return true
 	}
 	return false

@@ -77,7 +77,7 @@ var permissions = []Permission{
 	{"pin", Never, Own, Own, Own, Never, "a speaker's waits for approval"},
 	{"pin_approve", Never, Never, Any, Any, Never, ""},
 	{"pin_move", Never, Never, Any, Any, Never, ""},
-	{"unpin", Own, Own, Any, Any, Any, "one's own, shown or not"},
+	{"unpin", Own, Own, Any, Any, Any, "one's own, shown or not; a node removes a banned user's, also after the end"},
 	{"record", Never, Never, Never, Any, Never, "if the operator allows it; everyone is notified, and only users who consent are recorded"},
 	{"record_stop", Never, Never, Any, Any, Any, ""},
 	{"record_edit", Owner, Owner, Owner, Owner, Never, "also after the end"},

@@ -202,6 +202,9 @@ func (c MovePin) decide(d *draft) error {
 }
 
 func (c Unpin) decide(d *draft) error {
+	if d.Phase == Ended && !d.actor.System { // nodes and operators also remove pins from replays
+		return ErrEnded
+	}
 	if _, ok := d.pins[c.Pin]; ok {
 		d.emit(Event{Type: EventUnpinned, Pin: c.Pin, User: d.pins[c.Pin].User})
 	}

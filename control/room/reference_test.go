@@ -34,7 +34,7 @@ const referenceIntro = "# Room events\n\n" +
 var afterTheEnd = []EventType{
 	EventSpoke, EventRecordReady, EventRecordMeasured, EventAttendanceReady, EventSeries, EventRecordKept, EventRecordEdited, EventRecordRefused, EventRecordKey, EventRecordDropped,
 	EventPollClosed, EventPollRemoved, EventQuestionRemoved, EventAdmission, EventLinkClosed, EventReported, EventUnbanned, EventSettled,
-	EventForgotten, EventErased,
+	EventUnpinned, EventForgotten, EventErased,
 }
 
 const referenceAfterTheEnd = "\n## Events after the end\n\n" +

@@ -1,8 +1,10 @@
 package routes
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"rotunda"
 	"rotunda/control/eventlog"
@@ -129,5 +131,59 @@ func TestLinkEndsWhenABannedUserPresentsIt(t *testing.T) {
 		n.want(200, "GET", path+"?key="+secondKey, "", "")
 		n.want(403, "GET", path+"?key="+secondKey, banned, "")
 		n.want(404, "GET", path+"?key="+secondKey, "", "")
+	})
+}
+
+func TestBannedUsersLoseTheirPins(t *testing.T) {
+	test := func(t *testing.T, n *node, ada string, ban func(path, user string)) {
+		eve, speaker := n.newGuest("Eve")
+		var rooms []string
+		for range 2 {
+			path := n.want(201, "POST", "/v1/rooms", ada, `{"title":"T"}`).header.Get("Location")
+			n.want(200, "POST", path+"/requests", speaker, `{}`)
+			n.want(200, "POST", path+"/requests/"+eve+"/approve", ada, `{}`)
+			n.want(200, "POST", path+"/pins", speaker, `{"url":"https://spam.example/shown"}`)
+			n.want(200, "POST", path+"/pins/p1/approve", ada, "")
+			n.want(200, "POST", path+"/pins", speaker, `{"url":"https://spam.example/proposed"}`)
+			n.want(200, "POST", path+"/pins", ada, `{"url":"https://tides.example/"}`)
+			rooms = append(rooms, path)
+		}
+		for _, path := range rooms {
+			ban(path, eve)
+		}
+		n.want(200, "POST", rooms[1]+"/end", ada, "")
+		n.want(409, "DELETE", rooms[1]+"/pins/p3", ada, "")
+		synctest.Wait()
+		n.api.RemoveBanned(t.Context())
+		for _, path := range rooms {
+			if view := n.want(200, "GET", path, ada, "").raw; strings.Contains(view, "spam.example") || !strings.Contains(view, "tides.example") {
+				t.Errorf("want only the host's pin in %s", view)
+			}
+		}
+	}
+	eachWideBan(t, func(t *testing.T, n *node, ada string, ban func(string)) {
+		test(t, n, ada, func(_, user string) { ban(user) })
+	})
+	synctest.Test(t, func(t *testing.T) {
+		n, ada := newNode(t, "n1", new(eventlog.Memory), nil), bearer(t, "ada", nil)
+		test(t, n, ada, func(path, user string) { n.want(200, "DELETE", path+"/participants/"+user, ada, `{"ban":true}`) })
+	})
+}
+
+func TestMeshBanCancelsScheduledRooms(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := new(eventlog.Memory)
+		home, other := newNode(t, "n1", log, nil), newNode(t, "n2", log, nil)
+		ada, eve := bearer(t, "ada", nil), bearer(t, "eve", nil)
+		once := `"title":"Once","startsAt":"` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"`
+		kept := home.want(201, "POST", "/v1/rooms", ada, `{`+once+`}`).body["id"]
+		home.want(201, "POST", "/v1/rooms", eve, `{`+once+`}`)
+		wideBans["mesh"](other, ada, "eve")
+		synctest.Wait()
+		other.api.RemoveBanned(t.Context())
+		synctest.Wait()
+		if list := home.want(200, "GET", "/v1/rooms?state=scheduled", "", ""); list.body["total"] != 1.0 || at(list.body["rooms"].([]any)[0], "id") != kept {
+			t.Errorf("want only Ada's room in the lobby: %s", list.raw)
+		}
 	})
 }
