@@ -114,9 +114,9 @@ func (m *maintenance) applyTo(ctx context.Context, id rotunda.RoomID) bool {
 }
 
 func (m *maintenance) applyToLoaded(ctx context.Context) {
-	for _, id := range m.followers.ids() {
-		if s := m.followers.peek(id); s != nil && len(m.c.pendingDeletions(s)) > 0 {
-			m.applyTo(ctx, id)
+	for s := range m.c.Loaded {
+		if len(m.c.pendingDeletions(s)) > 0 {
+			m.applyTo(ctx, s.ID)
 		}
 	}
 }
@@ -126,7 +126,7 @@ func (m *maintenance) applyToListed(ctx context.Context, rooms []*lobby.Entry) (
 	ok = true
 	for _, e := range rooms {
 		deleted := func(u rotunda.UserID) bool { return !m.c.deletedAt(u).Before(e.CreatedAt) }
-		named := (e.HostName != "" || e.State != room.Ended) && deleted(e.Host)
+		named := (e.HostName != "" || e.State != room.Ended) && deleted(e.Host) || e.RecordingOwnerName != "" && deleted(e.RecordingOwner)
 		shared := e.Recorded && !e.RecordingPrivate && deleted(cmp.Or(e.RecordingOwner, e.Host))
 		if (named || shared) && m.responsibleFor(e.ID) {
 			ok = m.applyTo(ctx, e.ID) && ok

@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -114,10 +115,7 @@ func (a *Router) fileReport(ctx context.Context, s *room.State, r people.Report,
 	if r.By = c.User; s == nil {
 		r.ByName = c.Name
 	} else {
-		r.Room, r.Host, r.Seq = s.ID, s.Host, s.Seq
-	}
-	if s != nil && !s.ID.Fenced() { // reports are stored in every region, so they must not copy a restricted room's content
-		r.Title, r.HostName, r.ByName, r.Name = s.Details.Title, s.NameOf(s.Host), c.Name, cmp.Or(r.Name, a.nameInRoom(ctx, s, r.User))
+		r = a.withRoom(ctx, s, r)
 	}
 	if r, err = a.cfg.People.Report(ctx, r); err != nil {
 		return nil, err
@@ -126,6 +124,23 @@ func (a *Router) fileReport(ctx context.Context, s *room.State, r people.Report,
 		keep(ctx, s, r, audible)
 	}
 	return &BodyOf[Report]{Body: ReportOf(r)}, nil
+}
+
+// withRoom adds the room, and who is responsible for it, to the caller's report.
+func (a *Router) withRoom(ctx context.Context, s *room.State, r people.Report) people.Report {
+	text := s.Text()
+	encoded, _ := json.Marshal(text) // strings always encode
+	digest := a.keys.Load().derivedSigner().Digest("reported text", string(s.ID)+string(encoded))
+	r.Room, r.Host, r.Seq, r.Digest = s.ID, s.Host, s.Seq, fmt.Sprintf("%x", digest[:8])
+	owner, ownerName := s.Responsible()
+	if owner == s.Host || r.User != "" {
+		owner, ownerName = "", ""
+	}
+	if r.Owner = owner; !s.ID.Fenced() { // reports are stored in every region, so they must not copy a restricted room's content
+		r.Title, r.HostName, r.OwnerName = text.Title, s.NameOf(s.Host), ownerName
+		r.ByName, r.Name = ClaimsOf(ctx).Name, cmp.Or(r.Name, a.nameInRoom(ctx, s, r.User))
+	}
+	return r
 }
 
 // rosterLookupTimeout limits the search for a reported listener's name.

@@ -10,7 +10,7 @@ import (
 
 // Host holds the public rooms of one user.
 type Host struct {
-	Name     string // in the user's newest public room; empty if they only published another host's recording
+	Name     string // in the user's newest public room or replay; may be empty
 	Language string // of that room
 
 	Live     []*Entry // newest first
@@ -24,7 +24,8 @@ type Host struct {
 func (s *Index) Host(q Query, user rotunda.UserID) (h Host, ok bool) {
 	for _, e := range s.entries {
 		hosts, published := e.Host == user, q.hasReplay(e) && cmp.Or(e.Publisher, e.Host) == user
-		if !hosts && !published || e.ID.Fenced() || e.ID.Private() || e.Visibility != "" || e.erased() {
+		credited, creditedName := e.Credited()
+		if !hosts && !published && credited != user || e.ID.Fenced() || e.ID.Private() || e.Visibility != "" || e.erased() {
 			continue
 		}
 		ok = ok || e.Recorded && !e.Locked && !e.endedBefore(q.listedSince) // a replay that is shared by link still leads to the page
@@ -37,6 +38,9 @@ func (s *Index) Host(q Query, user rotunda.UserID) (h Host, ok bool) {
 			h.Replays = append(h.Replays, e)
 		}
 		if !hosts {
+			if h.Name == "" && credited == user {
+				h.Name, h.Language = creditedName, e.Language
+			}
 			continue
 		}
 		if h.Name == "" {

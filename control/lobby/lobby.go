@@ -32,10 +32,10 @@ type Entry struct {
 // parts of that entry that have not changed.
 func NewEntry(s room.Summary, before *Entry) *Entry {
 	e := &Entry{Summary: s, start: startOf(&s).UnixMilli(), language: primary(s.Language)}
-	if before != nil && before.Title == s.Title && before.HostName == s.HostName && slices.Equal(before.Tags, s.Tags) {
+	if before != nil && before.Title == s.Title && before.creditedName() == e.creditedName() && slices.Equal(before.Tags, s.Tags) {
 		e.words = before.words
 	} else {
-		e.words = sanitize.SearchKey(strings.Join(append([]string{s.Title, s.HostName}, s.Tags...), "\n"))
+		e.words = sanitize.SearchKey(strings.Join(append([]string{s.Title, e.creditedName()}, s.Tags...), "\n"))
 	}
 	e.signature = signatureOf(e.words)
 	switch {
@@ -46,6 +46,11 @@ func NewEntry(s room.Summary, before *Entry) *Entry {
 		e.skeletons = sanitize.Skeletons(s.HostName)
 	}
 	return e
+}
+
+func (e *Entry) creditedName() string {
+	_, name := e.Credited()
+	return name
 }
 
 // Mentions reports whether the room's title, host name or tags contain a sanitize.SearchKey.

@@ -103,7 +103,7 @@ func TestReportsMoveToRowsAndExpire(t *testing.T) {
 		report := func(i int) {
 			r, err := store(ctx, Report{By: rotunda.UserID(fmt.Sprint("g_", i)), Room: "r1", Reason: fmt.Sprint("Spam ", i)})
 			if mustSucceed(t, err); i%2 == 0 {
-				r, err = s.Answer(ctx, "olga", r.ID, "Banned.")
+				r, err = s.Answer(ctx, "olga", r.ID, "Banned.", nil)
 				mustSucceed(t, err)
 			}
 			want = append(want, r)
@@ -159,7 +159,7 @@ func TestAnsweredReportsDoNotCountAgainstTheLimit(t *testing.T) {
 		if _, err := s.Report(ctx, Report{By: "g_ada", Room: "r1", Reason: "Spam"}); !errors.Is(err, ErrFull) {
 			t.Errorf("a report beyond the guests' limit: %v", err)
 		}
-		_, err := s.Answer(ctx, "olga", "7", "")
+		_, err := s.Answer(ctx, "olga", "7", "", nil)
 		mustSucceed(t, err)
 		_, err = s.Report(ctx, Report{By: "g_ada", Room: "r1", Reason: "Spam"})
 		mustSucceed(t, err)

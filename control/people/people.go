@@ -115,6 +115,10 @@ type Report struct {
 	Answer     string         `json:"answer,omitempty"` // what became of it
 	AnsweredBy rotunda.UserID `json:"answeredBy,omitempty"`
 	Closed     time.Time      `json:"closedAt,omitzero"` // zero: open
+
+	Owner     rotunda.UserID `json:"owner,omitempty"`     // of the room or its replay at the time, if that was not Host
+	OwnerName string         `json:"ownerName,omitempty"` // of Owner at the time
+	Digest    string         `json:"digest,omitempty"`    // of the room's text at the time; reports of different texts are not merged
 }
 
 // Subject is the published content that a report is about. It is empty for a room or a participant.

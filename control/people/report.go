@@ -58,16 +58,21 @@ func (s *Store) admitReport(st *State, by rotunda.UserID) error {
 	return nil
 }
 
-// Answer closes a report, or changes its answer. Errors: ErrInvalid, ErrUnknown, ErrUnavailable, ErrUnknownOutcome.
-func (s *Store) Answer(ctx context.Context, by rotunda.UserID, id, answer string) (r Report, err error) {
+// Answer closes a report, or changes its answer. If check is not nil, it is called with the report before each attempt to write, and can
+// refuse the change with an error. It must not call the store. Other errors: ErrInvalid, ErrUnknown, ErrUnavailable, ErrUnknownOutcome.
+func (s *Store) Answer(ctx context.Context, by rotunda.UserID, id, answer string, check func(Report) error) (r Report, err error) {
+	if check == nil {
+		check = func(Report) error { return nil }
+	}
 	if err := clean("answer", &answer, ReasonMax, true); err != nil {
 		return Report{}, err
 	}
 	_, err = s.write(ctx, FactAnswered, func(st *State, now time.Time) (Fact, error) {
-		if _, ok := st.Reports[id]; !ok {
+		before, ok := st.Reports[id]
+		if !ok {
 			return Fact{}, fmt.Errorf("report: %w", ErrUnknown)
 		}
-		return Fact{At: now, By: by, Token: id, Reason: answer}, nil
+		return Fact{At: now, By: by, Token: id, Reason: answer}, check(before)
 	})
 	if !errors.Is(err, ErrUnknown) {
 		s.stream.View(func(st *State) { r = st.Reports[id] })
@@ -82,7 +87,12 @@ func (s *Store) Answer(ctx context.Context, by rotunda.UserID, id, answer string
 		if err != nil || len(rows) == 0 || rows[0].version == 0 {
 			return cmp.Or(err, fmt.Errorf("report: %w", ErrUnknown))
 		}
-		r = rows[0].Report
+		if r = rows[0].Report; !r.Open() && r.AnsweredBy == by && r.Answer == answer { // a repeated request
+			return nil
+		}
+		if err := check(r); err != nil {
+			return err
+		}
 		r.Answer, r.AnsweredBy, r.Closed = answer, by, s.now()
 		return s.writeReports(ctx, reportChange{rows[0], &r})
 	})

@@ -28,7 +28,7 @@ func TestReportListReadsOnlyChanges(t *testing.T) {
 				want = append(want, r)
 			}
 			var err error
-			want[1], err = writer.Answer(ctx, "olga", want[1].ID, fmt.Sprint("Answer ", step.reports))
+			want[1], err = writer.Answer(ctx, "olga", want[1].ID, fmt.Sprint("Answer ", step.reports), nil)
 			mustSucceed(t, err)
 			got, err := reader.Reports(ctx)
 			if err != nil || !slices.EqualFunc(got, want, func(a *Report, b Report) bool { return *a == b }) {

@@ -14,7 +14,7 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// A report with the same subject, reason and note as an open one is merged into it. The operator answers once, and each reporter
+// A report with the same subject, room text, reason and note as an open one is merged into it. The operator answers once, and each reporter
 // sees the answer on a report of their own. Two nodes that receive the first reports at the same moment store one each.
 //
 //	merged/<first report's ID>/<user>       empty
@@ -43,6 +43,9 @@ func (r Report) content() string {
 	content := fmt.Sprintf("%q %q %t %q %q", r.Room, r.User, r.Anonymous, r.Reason, r.Note)
 	if r.Subject != "" || r.Urgent() { // other reports keep the IDs that release 0.6.0 gives them
 		content += fmt.Sprintf(" %q %t", r.Subject, r.Urgent())
+	}
+	if r.Digest != "" {
+		content += " " + r.Digest
 	}
 	return content
 }

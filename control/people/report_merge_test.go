@@ -40,7 +40,7 @@ func TestEqualReportsAreMerged(t *testing.T) {
 		if err != nil || len(queue) != 2 || two.MergedCount(ctx, *queue[0]) != crowd {
 			t.Fatalf("the operator has %d reports, want one with %d more reporters, and Bob's: %v", len(queue), crowd, err)
 		}
-		_, err = two.Answer(ctx, "olga", queue[0].ID, "Banned.")
+		_, err = two.Answer(ctx, "olga", queue[0].ID, "Banned.", nil)
 		mustSucceed(t, err)
 		if own, err := one.ReportsBy(ctx, "ada"); len(own) != 1 || own[0].ID != sent.ID || own[0].By != "ada" || own[0].Answer != "Banned." {
 			t.Errorf("Ada has %+v, %v; want her report with the answer", own, err)

@@ -262,7 +262,7 @@ func TestRetention(t *testing.T) {
 		s := run(t, people.Config{Log: log, Now: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }})
 		answered, err1 := s.Report(ctx, people.Report{By: "bob", Room: "r1", Title: "Answered", Reason: "x"})
 		_, err2 := s.Report(ctx, people.Report{By: "bob", Room: "r2", Title: "Ignored", Reason: "x"})
-		_, err3 := s.Answer(ctx, "olga", answered.ID, "Done.")
+		_, err3 := s.Answer(ctx, "olga", answered.ID, "Done.", nil)
 		check(t, errors.Join(err1, err2, err3, s.SignOut(ctx, "g_cyd", "g_cyd"), s.SignOut(ctx, "dan", "dan"), s.Ban(ctx, "olga", "eve", "")))
 		for _, step := range []struct {
 			day  time.Duration

@@ -355,14 +355,14 @@ func TestReports(t *testing.T) {
 		if n, since := s.Waiting(); n != 2 || !since.Equal(r.At) {
 			t.Errorf("%d wait since %v, want 2 since %v", n, since, r.At)
 		}
-		answered, err := s.Answer(ctx, "olga", r.ID, "Banned.")
+		answered, err := s.Answer(ctx, "olga", r.ID, "Banned.", nil)
 		if n, since := s.Waiting(); n != 1 || !since.Equal(r.At.Add(time.Minute)) {
 			t.Errorf("%d wait since %v after the oldest was answered", n, since)
 		}
 		if err != nil || answered.Open() || answered.AnsweredBy != "olga" || answered.Reason != "shouting" {
 			t.Errorf("answered: %+v, %v", answered, err)
 		}
-		if _, err := s.Answer(ctx, "olga", "nothing", "x"); !errors.Is(err, people.ErrUnknown) {
+		if _, err := s.Answer(ctx, "olga", "nothing", "x", nil); !errors.Is(err, people.ErrUnknown) {
 			t.Errorf("unknown report: %v", err)
 		}
 		for i := range 20 {

@@ -15,6 +15,23 @@ func (s *State) RecordingOwner() (rotunda.UserID, string) {
 	return s.Recording.Owner, s.Recording.OwnerName
 }
 
+// Credited returns the user under whose name lists and link previews show the room. That is the owner of its replay if other users can
+// play it, and otherwise its host.
+func (v Summary) Credited() (rotunda.UserID, string) {
+	if v.RecordingOwner == "" || v.RecordingPrivate {
+		return v.Host, v.HostName
+	}
+	return v.RecordingOwner, v.RecordingOwnerName
+}
+
+// Responsible returns the user who answers for what the room shows, and their name. After the end, that is the owner of its recording.
+func (s *State) Responsible() (rotunda.UserID, string) {
+	if s.Phase == Ended {
+		return s.RecordingOwner()
+	}
+	return s.Owner(), s.called(s.Owner(), "")
+}
+
 // OwnsRecording reports whether the actor may edit, publish and delete the recording, and play it while it is private.
 // The user's current role in the room does not matter, but a token that is limited to a role below host does not grant
 // this right.

@@ -322,8 +322,8 @@ func (s *State) summarizeRecording(v *Summary) {
 	v.RecordingPrivate = s.Recording.Edit.Access == AccessPrivate
 	v.RecordingReady, v.Duration, v.DurationPending = s.Recording.Ready, s.Recording.Duration, s.Recording.Changed != 0
 	v.Kept, v.ConsentedKeep = s.Recording.Kept, s.consentedKeep()
-	if owner, _ := s.RecordingOwner(); owner != s.Host {
-		v.RecordingOwner = owner
+	if owner, name := s.RecordingOwner(); owner != s.Host {
+		v.RecordingOwner, v.RecordingOwnerName = owner, name
 	}
 	if v.Replay && s.Publisher() != s.Host {
 		v.Publisher = s.Publisher()

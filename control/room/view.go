@@ -359,6 +359,8 @@ type Summary struct {
 	Kept            Keeping        `json:"kept,omitzero" required:"false" doc:"Present if the replay is or was kept beyond the retention period."`
 	ConsentedKeep   Seconds        `json:"consentedKeep,omitempty" doc:"The shortest retention that a speaker accepted, in seconds." example:"2592000"`
 	Backstage       bool           `json:"backstage,omitempty" doc:"Whether the room is scheduled and its backstage is open." example:"true"`
+	// RecordingOwnerName is missing in the summaries of releases up to 0.9.0.
+	RecordingOwnerName string `json:"recordingOwnerName,omitempty" doc:"The name of recordingOwner, if it is known." example:"Ada"`
 	// RecordingPrivate lets the room stay in public lists, where its ID then gives no access to the recording.
 	RecordingPrivate bool `json:"recordingPrivate,omitempty" doc:"Whether only its owner can play the recording." example:"true"`
 	// AttendancePending lets every node find the reports that are still to be announced.

@@ -35,10 +35,14 @@ func (s *server) admittedCardOf(ctx context.Context, id rotunda.RoomID) (preview
 	if !ok || id.Fenced() || summary.State != room.Scheduled && summary.State != room.Live && summary.State != room.Ended { // a summary that cannot be read has none
 		return preview.Preview{}, false
 	}
-	c := preview.Preview{Room: id, Title: summary.Title, Host: summary.HostName, State: summary.State, Language: summary.Language, OnStage: summary.Speakers, Locked: summary.Locked, Cancelled: summary.Cancelled}
-	if users := s.API.Config().People; summary.HostName != "" && !users.Banned(summary.Host) { // an erased room names no host
-		_ = users.Load(ctx, summary.Host) // while the log is unavailable, the cached profile applies
-		p, _ := users.Profile(summary.Host)
+	host, name := summary.Credited()
+	c := preview.Preview{
+		Room: id, Title: summary.Title, Host: name, State: summary.State, Language: summary.Language, OnStage: summary.Speakers,
+		Locked: summary.Locked, Cancelled: summary.Cancelled,
+	}
+	if users := s.API.Config().People; name != "" && !users.Banned(host) { // an erased room names no host
+		_ = users.Load(ctx, host) // while the log is unavailable, the cached profile applies
+		p, _ := users.Profile(host)
 		c.Profile = preview.Profile{Bio: p.Bio, Avatar: string(p.Avatar)}
 	}
 	c.Series, c.Base = summary.Series != "", s.API.Links().Of(summary.Origin)
@@ -71,8 +75,9 @@ func (s *server) replayCard(r *http.Request, id rotunda.RoomID) (preview.Preview
 		return preview.Preview{}, false
 	}
 	summary := state.Summary()
+	_, name := summary.Credited()
 	return preview.Preview{
-		Room: id, Title: summary.Title, Host: summary.HostName, State: room.Ended, Language: summary.Language, Series: summary.Series != "",
+		Room: id, Title: summary.Title, Host: name, State: room.Ended, Language: summary.Language, Series: summary.Series != "",
 		Replay: preview.Replay{Playable: true},
 	}, true
 }

@@ -129,6 +129,9 @@ func (a *routes) getHost(ctx context.Context, in *hostCall) (*api.BodyOf[hostBod
 			if out[i].Host == h.Person.User {
 				out[i].HostName = h.Person.Name
 			}
+			if out[i].RecordingOwner == h.Person.User {
+				out[i].RecordingOwnerName = h.Person.Name
+			}
 		}
 		return out
 	}

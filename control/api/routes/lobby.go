@@ -116,6 +116,10 @@ func (a *routes) listRooms(ctx context.Context, in *listCall) (*listResponse, er
 	similar := a.cfg.Control.Lookalikes(rooms)
 	for i, e := range rooms {
 		out.Body.Rooms[i].Lookalike = similar[e.ID]
+		if e.RecordingOwner != "" && e.RecordingOwnerName == "" { // an earlier release wrote the summary
+			p, _ := a.ProfileOf(ctx, e.RecordingOwner)
+			out.Body.Rooms[i].RecordingOwnerName = p.Name
+		}
 	}
 	out.Link = in.nextLink(out.Body.NextCursor)
 	if out.ETag = out.Body.etag(); etag.Matches(in.IfNoneMatch, out.ETag) {

@@ -32,20 +32,22 @@ type order struct {
 	Name      string         `json:"name,omitempty"`      // of User in the room
 	Avatar    people.Hash    `json:"avatar,omitempty"`    // of User on stage
 	Seq       uint64         `json:"seq,omitempty"`       // of the room
-	WholeRoom bool           `json:"wholeRoom,omitempty"` // the report is about the room or its replay, and User is its host
+	WholeRoom bool           `json:"wholeRoom,omitempty"` // the report is about the room or its replay, and User is its owner
 	Audio     bool           `json:"audio,omitempty"`
 	Moderator bool           `json:"moderator,omitempty"` // the reporter is the host or a co-host
 	By        rotunda.UserID `json:"by,omitempty"`        // the reporter; release 0.7.0 omits it
 	Danger    bool           `json:"danger,omitempty"`
+	Text      *room.Text     `json:"text,omitempty"` // as the reporter's node had it; releases up to 0.9.0 omit and ignore it
 }
 
 // keep has two nodes store the evidence of a new report. state is nil if the report has no room. The report stands even if that fails.
 func (s *service) keep(ctx context.Context, state *room.State, r people.Report, audible bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*peerTimeout)
 	defer cancel()
-	o := order{User: cmp.Or(r.User, r.Host), Name: r.Name, Seq: r.Seq, WholeRoom: r.User == "", By: r.By, Danger: r.Urgent()}
+	o := order{User: cmp.Or(r.User, r.Owner, r.Host), Name: cmp.Or(r.Name, r.OwnerName), Seq: r.Seq, WholeRoom: r.User == "", By: r.By, Danger: r.Urgent()}
 	if state != nil {
 		o.Name, o.Audio = cmp.Or(state.NameOf(o.User), o.Name), audible && r.User != "" && r.User != r.By
+		o.Text = new(state.Text())
 		o.Moderator = r.By == state.Host || state.Role(r.By).Rank() >= rotunda.Cohost.Rank()
 		if p, _ := state.Participant(o.User); p.Avatar != nil && *p.Avatar != "" {
 			o.Avatar = people.Hash(path.Base(*p.Avatar))
@@ -137,6 +139,7 @@ func (s *service) snapshot(ctx context.Context, id rotunda.RoomID, o order) (sna
 	}
 	reading.Wait()
 	snap.Name, snap.NameInRoom, snap.Bio, snap.Incomplete = p.Name, o.Name, p.Bio, err != nil || eventsErr != nil
+	snap.Room = o.Text
 	return snap, avatar
 }
 

@@ -1,5 +1,5 @@
-// Package evidence keeps what an operator needs to judge a report: the reported user's profile and picture, the room's moderation
-// events and, with reports.audio, the reported speaker's last minute.
+// Package evidence keeps what an operator needs to judge a report: the reported user's profile and picture, the room's text and
+// moderation events and, with reports.audio, the reported speaker's last minute.
 //
 // Evidence is stored in the data directories of two core nodes in the room's regions, and never in the control log. For a live
 // room, they are its home and its standby, which buffer the audio. Operators' requests search all core nodes.

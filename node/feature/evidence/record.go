@@ -25,7 +25,7 @@ const clipLife = 28 * 24 * time.Hour
 type record struct {
 	Report   string         `json:"report"`
 	Room     rotunda.RoomID `json:"room,omitempty"`
-	User     rotunda.UserID `json:"user"` // the reported user, or the host of the reported room
+	User     rotunda.UserID `json:"user"` // the reported user, or the owner of the reported room or replay
 	At       time.Time      `json:"at"`
 	Snapshot blobID         `json:"snapshot,omitempty"`
 	Avatar   blobID         `json:"avatar,omitempty"`

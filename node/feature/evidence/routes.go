@@ -34,6 +34,7 @@ type (
 		Name       string          `json:"name,omitempty" example:"Eve" doc:"The name in the user's profile."`
 		NameInRoom string          `json:"nameInRoom,omitempty" example:"Ada" doc:"The name under which the user took part."`
 		Bio        string          `json:"bio,omitempty" example:"Sailor." doc:"The user's bio."`
+		Room       *room.Text      `json:"room,omitempty" doc:"The text that the room or its replay showed."`
 		Events     []evidenceEvent `json:"events,omitempty" nullable:"false" doc:"The last 50 moderation events of the user or the room, oldest first."`
 		Incomplete bool            `json:"incomplete,omitempty" doc:"Whether the profile, the picture or some events could not be read in time."`
 	}
@@ -59,10 +60,10 @@ type (
 		Expires time.Time `json:"expires,omitzero" required:"false" example:"2026-12-21T12:07:00Z" doc:"When it expires, unless the report does first."`
 	}
 	evidence struct {
-		User     rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"The reported user, or the host of the reported room."`
+		User     rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"The reported user, or the owner of the reported room or replay."`
 		At       time.Time      `json:"at" example:"2026-11-23T12:07:00Z" doc:"When the evidence was stored."`
 		Expires  time.Time      `json:"expires" example:"2027-05-22T12:07:00Z" doc:"When the report and its evidence expire."`
-		Snapshot *snapshot      `json:"snapshot,omitempty" doc:"The profile and the moderation events at the time of the report."`
+		Snapshot *snapshot      `json:"snapshot,omitempty" doc:"The room's text, the profile and the moderation events at the time of the report."`
 		Avatar   string         `json:"avatar,omitempty" example:"data:image/png;base64,iVBORw0K" doc:"The user's picture at that time, as a data URL."`
 		Clips    []evidenceClip `json:"clips" nullable:"false" doc:"The speaker's audio, oldest first. Merged reports can add clips."`
 		Limited  bool           `json:"limited,omitempty" doc:"Whether a limit on clips or on storage kept audio out."`
@@ -78,7 +79,7 @@ func (s *service) register(r *api.Router) {
 	errs := []int{http.StatusNotFound, http.StatusServiceUnavailable}
 	api.Register(r, api.Operation{
 		ID: "readEvidence", Method: http.MethodGet, Path: root, Tag: "Operator", Summary: "Get a report's evidence", NeedsToken: true, Errors: errs,
-		About: "Returns the profile and the moderation events as they were, and lists the audio." + about,
+		About: "Returns the room's text, the profile and the moderation events as they were, and lists the audio." + about,
 		Edge:  api.Redirect, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, s.readEvidence)
 	api.RegisterStream(r, api.Operation{

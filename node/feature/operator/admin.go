@@ -100,7 +100,7 @@ func (a *routes) adminHandlers() []admin.Handler {
 		}),
 		AdminAnswer.Handle(func(r *http.Request, in AnswerRequest) (QueuedReport, error) {
 			id := r.PathValue("report")
-			report, err := a.answer(r.Context(), strings.ToUpper(id), in.Answer)
+			report, err := a.answer(r.Context(), strings.ToUpper(id), ackBody{Answer: in.Answer})
 			return report, describeMissing(err, "report "+id+" does not exist")
 		}),
 		AdminBans.Handle(func(r *http.Request, _ admin.None) ([]Ban, error) {

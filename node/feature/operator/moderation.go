@@ -46,6 +46,9 @@ type (
 		Recorded       bool             `json:"recorded,omitempty" doc:"Whether the room has ended and still has a recording. Omitted if roomState is."`
 		Related        int              `json:"related" example:"2" doc:"The number of other reports, open or answered, about the same user or, for a reported room, about the same room."`
 		Merged         int              `json:"merged,omitempty" example:"40" doc:"How many other users sent the same report, up to 10,000. They receive its answer too."`
+
+		Owner    KnownUser       `json:"owner,omitzero" required:"false" doc:"The user who owns the reported room or replay, if that is not host."`
+		Replaced *ReplacedAnswer `json:"replaced,omitempty" doc:"In the response to an answer, the earlier answer that it has replaced."`
 	}
 	queueBody struct {
 		Reports    []QueuedReport `json:"reports" nullable:"false" doc:"The reports, oldest first unless order is newest. Open reports of danger precede all others."`
@@ -55,6 +58,7 @@ type (
 	}
 	ackBody struct {
 		Answer string `json:"answer,omitempty" maxLength:"1120" example:"Banned. Thank you." doc:"The outcome, shown to the reporter. At most 280 characters."`
+		Expect string `json:"expect,omitempty" maxLength:"64" example:"open" doc:"Either open, or the closedAt of the answer to replace."`
 	}
 	ackCall struct {
 		Report string `path:"report" maxLength:"64" example:"4PT7VJ2X" doc:"The report's id."`
@@ -96,7 +100,8 @@ func (a *routes) register() {
 	}, a.listReports)
 	api.Register(a, api.Operation{
 		ID: "answerReport", Method: http.MethodPost, Path: root + "/reports/{report}/ack", Tag: tag, Summary: "Answer a report",
-		About: "The reporter can read the answer. A new answer replaces the previous one.", NeedsToken: true,
+		About: "The reporter can read the answer. A new answer replaces the previous one, which the response has in replaced. " +
+			"With expect, the request fails with 409 if another answer has been given in the meantime.", NeedsToken: true,
 		Errors: append([]int{http.StatusNotFound}, api.WriteErrors...),
 		Edge:   api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, a.answerReport)
@@ -107,7 +112,8 @@ func (a *routes) register() {
 	api.Register(a, api.Operation{
 		ID: "banEverywhere", Method: http.MethodPut, Path: root + "/bans/{user}", Tag: tag, Summary: "Ban a user from the mesh",
 		About: "Every node rejects all of the user's tokens. The user's sessions end, they leave every stage and queue, " +
-			"and rooms that they host pass to a successor. The user can read the reason.",
+			"and live rooms that they host pass to a successor. Their scheduled rooms are cancelled, and their pins are removed. " +
+			"The user can read the reason.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
 		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *banCall) (*api.EmptyResponse, error) {
@@ -161,7 +167,7 @@ func (a *routes) queued(ctx context.Context, all, reports []*people.Report) []Qu
 	var users []rotunda.UserID
 	counts := map[subject]*int{}
 	for _, r := range reports {
-		users, counts[subjectOf(r)] = append(users, r.By, r.User, r.Host, r.AnsweredBy), new(int)
+		users, counts[subjectOf(r)] = append(users, r.By, r.User, r.Host, r.Owner, r.AnsweredBy), new(int)
 	}
 	for _, r := range all {
 		if n := counts[subjectOf(r)]; n != nil {
@@ -182,11 +188,14 @@ func (a *routes) queued(ctx context.Context, all, reports []*people.Report) []Qu
 		if strings.HasPrefix(string(r.By), people.TokenlessPrefix) { // the rest is derived from their address
 			r.By = "anonymous"
 		}
+		if r.Owner == "" && r.Subject == people.Replay && s.RecordingOwner != r.Host { // releases up to 0.9.0 did not store the owner
+			r.Owner = s.RecordingOwner
+		}
 		out = append(out, QueuedReport{
 			Report: api.ReportOf(r), By: r.By, ByName: nameOf(r.By, r.ByName), Name: nameOf(r.User, r.Name), Title: cmp.Or(r.Title, s.Title),
 			Host: r.Host, HostName: nameOf(r.Host, r.HostName), Seq: r.Seq, AnsweredBy: r.AnsweredBy, AnsweredByName: names[r.AnsweredBy],
 			RoomState: s.State, Visibility: s.Visibility, Regions: fence, Banned: a.cfg.People.Banned(cmp.Or(r.User, r.Host)), Recorded: a.recorded(s),
-			Merged: merged, Related: merged + max(0, *counts[subjectOf(shared)]-1),
+			Merged: merged, Related: merged + max(0, *counts[subjectOf(shared)]-1), Owner: a.known(r.Owner, nameOf(r.Owner, r.OwnerName)),
 		})
 	}
 	return out
@@ -199,6 +208,9 @@ func nameInSummary(s control.Summary, u rotunda.UserID) string {
 	}
 	if u == s.Host {
 		return s.HostName
+	}
+	if u == s.RecordingOwner {
+		return s.RecordingOwnerName
 	}
 	return ""
 }
@@ -233,20 +245,6 @@ func (a *routes) listReports(ctx context.Context, in *queueCall) (*api.PageOf[qu
 	return out, nil
 }
 
-func (a *routes) answerReport(ctx context.Context, in *ackCall) (*api.BodyOf[QueuedReport], error) {
-	r, err := a.answer(ctx, in.Report, cmp.Or(in.Body, &ackBody{}).Answer)
-	return &api.BodyOf[QueuedReport]{Body: r}, err
-}
-
-func (a *routes) answer(ctx context.Context, id, answer string) (QueuedReport, error) {
-	r, err := a.cfg.People.Answer(ctx, api.ClaimsOf(ctx).User, id, answer)
-	if err := a.Audited(ctx, audit.Entry{Action: "answerReport", Target: id, Room: r.Room, User: r.User, UserName: r.Name, Detail: answer}, err); err != nil {
-		return QueuedReport{}, err
-	}
-	all, _ := a.cfg.People.Reports(ctx) // the context is optional
-	return a.queued(ctx, all, []*people.Report{&r})[0], nil
-}
-
 func (a *routes) listBans(ctx context.Context, in *api.PageCall) (*api.PageOf[bansBody], error) {
 	after, _, _ := api.ParseCursor(in.Cursor) // api.Page reports the error
 	bans := a.cfg.People.Bans(rotunda.UserID(after.ID), in.Limit+1)
@@ -272,7 +270,7 @@ func (a *routes) bansOf(ctx context.Context, bans []people.BannedUser) []Ban {
 }
 
 // ban bans a user from the mesh and transfers the rooms that they host. Their sessions end because every node rejects
-// their tokens (people.Store.Changed), and each room's home removes them from its stage and queue (RemoveBanned).
+// their tokens (people.Store.Changed), and RemoveBanned removes them, their pins and their scheduled rooms.
 // No room gets a ban of its own, which would outlast this one.
 func (a *routes) ban(ctx context.Context, user rotunda.UserID, reason string) error {
 	by := api.ClaimsOf(ctx).User

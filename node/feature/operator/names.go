@@ -57,12 +57,13 @@ func (a *routes) eachName(reports []*people.Report, rooms []*lobby.Entry) iter.S
 			}
 		}
 		for _, r := range reports {
-			if !next(r.User, r.Name) || !next(r.By, r.ByName) || !next(r.Host, r.HostName) {
+			if !next(r.User, r.Name) || !next(r.By, r.ByName) || !next(r.Host, r.HostName) || !next(r.Owner, r.OwnerName) {
 				return
 			}
 		}
 		for _, e := range rooms {
-			if !e.ID.Fenced() && (!next(e.Host, e.HostName) || slices.ContainsFunc(e.Faces, func(f room.Face) bool { return !next(f.User, f.Name) })) {
+			if !e.ID.Fenced() && (!next(e.Host, e.HostName) || !next(e.RecordingOwner, e.RecordingOwnerName) ||
+				slices.ContainsFunc(e.Faces, func(f room.Face) bool { return !next(f.User, f.Name) })) {
 				return
 			}
 		}

@@ -3,6 +3,7 @@ package operator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control"
 	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/audit"
@@ -52,12 +54,24 @@ type (
 		Rooms      []*liveRoom `json:"rooms" nullable:"false" doc:"The rooms, with the most listeners first."`
 		Total      int         `json:"total" example:"12" doc:"The number of rooms on all pages."`
 		NextCursor string      `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
+		Other      *otherRoom  `json:"other,omitempty" doc:"The room whose ID is q, if it exists and no live room matches."`
+	}
+	otherRoom struct {
+		ID    rotunda.RoomID `json:"id" example:"k3v9q7m2x4ab" doc:"The room's ID."`
+		Title string         `json:"title,omitempty" example:"Tides" doc:"The room's title. Omitted if it was erased or is restricted to other regions."`
+		State room.Phase     `json:"state,omitempty" enum:"scheduled,live,ended" example:"ended" doc:"Omitted if the room is restricted to other regions."`
 	}
 	// roomTrace adds to a trace what an operator needs to moderate the room, also after its end.
 	roomTrace struct {
 		trace.Room
 		Host     KnownUser `json:"host,omitzero"` // omitted if the room was erased
 		Recorded bool      `json:"recorded"`
+
+		Owner       KnownUser       `json:"owner,omitzero"` // of the room or its replay; omitted if that is the host
+		Description string          `json:"description,omitempty"`
+		StartsAt    time.Time       `json:"startsAt,omitzero"`
+		Repeat      room.RepeatRule `json:"repeat,omitempty"`
+		Cancelled   bool            `json:"cancelled,omitempty"`
 	}
 	listenTicket struct {
 		URL     string    `json:"url" format:"uri-reference" example:"/v1/operator/rooms/k3v9q7m2x4ab/listen.opus?ticket=eyJhbGciOiJFZERTQSIs" doc:"The room's audio as an Ogg Opus stream, relative to the responding node. It needs no headers, so an audio element can play it."`
@@ -80,7 +94,8 @@ func (a *routes) registerOperatorRooms() {
 		ID: "traceRoom", Method: http.MethodGet, Path: "/rooms/{room}/trace", Summary: "Trace a room",
 		About: "Returns the paths of the room's audio, with delay and loss at each hop, in the format of `rotunda trace --json`. The room's " +
 			"listeners is the count that the room shows. A node's listeners counts sessions, including those of speakers and bots. " +
-			"The response also has the room's host, and recorded, which is true if the room has ended and still has a recording." + outside,
+			"The response also has the room's host, description, startsAt, repeat and cancelled; owner, if another user than the host owns the " +
+			"room or its replay; and recorded, which is true if the room has ended and still has a recording." + outside,
 		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, in *api.RoomCall) (*api.BodyOf[any], error) {
 		s, err := a.Enter(ctx, rotunda.RoomID(in.Room))
@@ -91,9 +106,7 @@ func (a *routes) registerOperatorRooms() {
 			return nil, fmt.Errorf("the node is starting: %w", api.ErrOverloaded)
 		}
 		path, err := a.host.Rooms.Trace(ctx, s.ID)
-		summary := s.Summary()
-		host := KnownUser{User: s.Host, Name: summary.HostName, Banned: a.cfg.People.Banned(s.Host)}
-		return &api.BodyOf[any]{Body: roomTrace{path, host, a.recorded(summary)}}, err
+		return &api.BodyOf[any]{Body: a.roomTrace(s, path)}, err
 	})
 	registerConsole(a, api.Operation{
 		ID: "getRoomStats", Method: http.MethodGet, Path: "/rooms/{room}/stats", Summary: "Get a room's audience statistics",
@@ -133,6 +146,19 @@ func (a *routes) registerOperatorRooms() {
 	})
 }
 
+func (a *routes) roomTrace(s *room.State, path trace.Room) roomTrace {
+	summary, text := s.Summary(), s.Text()
+	t := roomTrace{
+		Room: path, Host: a.known(s.Host, summary.HostName), Recorded: a.recorded(summary),
+		Description: text.Description, StartsAt: s.Details.StartsAt, Repeat: s.Series.Repeat.Rule, Cancelled: s.Cancelled(),
+	}
+	t.Title = text.Title
+	if owner, name := s.Responsible(); owner != s.Host {
+		t.Owner = a.known(owner, name)
+	}
+	return t
+}
+
 // recorded reports whether a room has ended and has a recording that can be played or taken down.
 func (a *routes) recorded(s room.Summary) bool {
 	return s.Recorded && !s.RecordingExpired(a.cfg.Now(), a.Offers().RecordingKeep())
@@ -161,10 +187,29 @@ func (a *routes) listLiveRooms(ctx context.Context, in *liveRoomsCall) (*api.Pag
 	if err != nil {
 		return nil, err
 	}
-	return &api.PageOf[liveRoomsBody]{
-		Link: api.NextLink("/v1/operator/rooms", map[string]string{"q": in.Search}, in.Limit, next),
-		Body: liveRoomsBody{Rooms: some, Total: len(all), NextCursor: next},
-	}, nil
+	body := liveRoomsBody{Rooms: some, Total: len(all), NextCursor: next}
+	if id := rotunda.RoomID(strings.ToLower(strings.TrimSpace(in.Search))); len(all) == 0 && id.Valid() == nil {
+		body.Other = a.otherRoom(ctx, id)
+	}
+	return &api.PageOf[liveRoomsBody]{Link: api.NextLink("/v1/operator/rooms", map[string]string{"q": in.Search}, in.Limit, next), Body: body}, nil
+}
+
+// otherRoom returns the room with an ID, or nil if there is none. While the log is unavailable, it finds only the rooms in the directory.
+func (a *routes) otherRoom(ctx context.Context, id rotunda.RoomID) *otherRoom {
+	if s, ok := a.cfg.Control.Room(id); ok {
+		return &otherRoom{ID: id, Title: s.Title, State: s.State}
+	}
+	if !a.cfg.Control.Available() {
+		return nil
+	}
+	s, err := a.cfg.Control.Get(ctx, id)
+	if _, outside := errors.AsType[*control.Outside](err); outside {
+		return &otherRoom{ID: id}
+	}
+	if err != nil {
+		return nil
+	}
+	return &otherRoom{ID: id, Title: s.Text().Title, State: s.Phase}
 }
 
 // liveRooms returns the live rooms whose ID, title or host's name contains a text.

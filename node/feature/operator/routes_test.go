@@ -277,3 +277,20 @@ func TestLinkLossCoversRecentPackets(t *testing.T) {
 		}
 	}
 }
+
+func TestSearchFindsARoomThatIsNotLive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, ada, olga := newNode(t, "us-east-1", new(eventlog.Memory)), apitest.Bearer(t, "ada", nil), apitest.Operator(t)
+		room := n.Room(ada)
+		search := "/v1/operator/rooms?q=" + strings.ToUpper(strings.TrimPrefix(room, "/v1/rooms/"))
+		synctest.Wait()
+		wantField(t, n, search, olga, "total", 1.0)
+		wantField(t, n, search, olga, "other", nil)
+		n.Want(200, "POST", room+"/end", ada, "")
+		synctest.Wait()
+		if got := n.Want(200, "GET", search, olga, ""); apitest.At(got.Body, "other", "title") != "Tides" || apitest.At(got.Body, "other", "state") != "ended" {
+			t.Errorf("the ended room was not found: %s", got.Raw)
+		}
+		wantField(t, n, "/v1/operator/rooms?q=philosophical", olga, "other", nil)
+	})
+}

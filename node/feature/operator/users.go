@@ -63,6 +63,14 @@ func (a *routes) registerUsers() {
 	})
 }
 
+// known returns a user as operators see them, or the zero value if there is no user.
+func (a *routes) known(u rotunda.UserID, name string) KnownUser {
+	if u == "" {
+		return KnownUser{}
+	}
+	return KnownUser{User: u, Name: name, Banned: a.cfg.People.Banned(u)}
+}
+
 // deleteUser deletes a user. The entry in the audit log has no name, because it would outlast the deletion.
 func (a *routes) deleteUser(ctx context.Context, user rotunda.UserID) error {
 	return a.Audited(ctx, audit.Entry{Action: "deleteUser", User: user}, a.DeleteUser(ctx, api.ClaimsOf(ctx).User, user))

@@ -14,7 +14,7 @@ type (
 	StoredRecording struct {
 		Room        rotunda.RoomID   `json:"room" example:"k3v9q7m2x4ab" doc:"The recorded room."`
 		Title       string           `json:"title,omitempty" example:"What the tide leaves behind" doc:"The room's title. Omitted if the room ended over a week ago or is restricted to other regions."`
-		HostName    string           `json:"hostName,omitempty" example:"Ada" doc:"The host's name. Omitted like the title."`
+		HostName    string           `json:"hostName,omitempty" example:"Ada" doc:"The name of the recording's owner. Omitted like the title."`
 		EndedAt     *time.Time       `json:"endedAt,omitempty" doc:"When the room ended. Omitted like the title, and for a live room."`
 		State       string           `json:"state" example:"ok" doc:"One of ok, live, single, incomplete, damaged, unavailable, unknown, deleting and unchecked, as in rotunda recordings list."`
 		Nodes       []rotunda.NodeID `json:"nodes" nullable:"false" doc:"The reachable nodes that have a copy."`
@@ -52,7 +52,9 @@ func (a *routes) listStoredRecordings(ctx context.Context, in *api.PageCall) (*a
 	for _, l := range some {
 		r := StoredRecording{Room: l.Room, State: l.State, Nodes: append([]rotunda.NodeID{}, l.Nodes...), Unreachable: l.Unreachable, Bucket: l.Bucket, Bytes: l.Bytes}
 		if s, ok := a.cfg.Control.Find(ctx, r.Room); ok {
-			r.Title, r.HostName, r.EndedAt = s.Title, s.HostName, s.EndedAt
+			if r.Title, r.HostName, r.EndedAt = s.Title, s.HostName, s.EndedAt; s.RecordingOwner != "" {
+				r.HostName = s.RecordingOwnerName
+			}
 		}
 		out.Recordings = append(out.Recordings, r)
 	}

@@ -42,13 +42,19 @@ func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // subjectOf describes whom or what a report is about.
 func subjectOf(r operator.QueuedReport) string {
+	owner := named(r.HostName, r.Host)
+	if r.Owner.User != "" {
+		owner = named(r.Owner.Name, r.Owner.User)
+	}
 	switch {
 	case r.Subject == "host":
 		return "page of " + named(r.Name, r.User)
 	case r.Subject == "replay":
-		return "replay of " + named(r.HostName, r.Host)
+		return "replay of " + owner
+	case r.Owner.User != "":
+		return "room of " + owner + ", hosted by " + named(r.HostName, r.Host)
 	case r.User == "":
-		return "room of " + named(r.HostName, r.Host)
+		return "room of " + owner
 	}
 	return named(r.Name, r.User)
 }
@@ -105,6 +111,9 @@ func newReportsAnswer(t *cli.Terminal) *cobra.Command {
 		request := operator.AnswerRequest{Answer: strings.Join(args[1:], " ")}
 		return n.Show(ctx, operator.AdminAnswer.At(args[0]), request, func(r operator.QueuedReport) error {
 			_, err := fmt.Fprintf(t.Out, "answered the report from %s about %s\n", named(r.ByName, r.By), subjectOf(r))
+			if old := r.Replaced; old != nil {
+				fmt.Fprintf(t.Err, "warning: this replaced the answer of %s: %q\n", named(old.ByName, old.By), old.Answer)
+			}
 			return err
 		})
 	})
@@ -113,7 +122,8 @@ func newReportsAnswer(t *cli.Terminal) *cobra.Command {
 func newBans(t *cli.Terminal) *cobra.Command {
 	c := newBansList(t)
 	c.Use, c.Short, c.Long = "bans", "List, add and lift mesh-wide bans", `List, add and lift mesh-wide bans. Every node rejects a banned user's tokens. The user's sessions end, and
-the rooms that they host pass to a successor. A ban also works while the control log is unavailable.
+their live rooms pass to a successor. Their scheduled rooms are cancelled, and their pins are removed.
+A ban also works while the control log is unavailable.
 
   rotunda bans
   rotunda bans add USER --reason Spam

@@ -1,0 +1,65 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/control/audit"
+	"rotunda/control/people"
+	"rotunda/control/room"
+)
+
+// ReplacedAnswer is an answer that a later one has replaced.
+type ReplacedAnswer struct {
+	Answer string         `json:"answer" example:"Banned. Thank you." doc:"The text of the answer."`
+	By     rotunda.UserID `json:"by" example:"olga" doc:"The operator who gave it, or admin-port."`
+	ByName string         `json:"byName,omitempty" example:"Olga" doc:"That operator's name, if known."`
+}
+
+// answeredError is a [room.ErrConflict] that describes the answer which the caller has not seen.
+type answeredError struct{ by, answer string }
+
+func (e answeredError) Error() string {
+	if e.answer == "" {
+		return e.by + " has closed this report in the meantime, without a message"
+	}
+	return fmt.Sprintf("%s has answered this report in the meantime: “%s”", e.by, e.answer)
+}
+
+func (answeredError) Unwrap() error { return room.ErrConflict }
+
+func (a *routes) answerReport(ctx context.Context, in *ackCall) (*api.BodyOf[QueuedReport], error) {
+	r, err := a.answer(ctx, in.Report, *cmp.Or(in.Body, &ackBody{}))
+	return &api.BodyOf[QueuedReport]{Body: r}, err
+}
+
+func (a *routes) answer(ctx context.Context, id string, b ackBody) (QueuedReport, error) {
+	expected, err := time.Parse(time.RFC3339, b.Expect) // zero for an open report
+	if err != nil && b.Expect != "" && b.Expect != "open" {
+		return QueuedReport{}, fmt.Errorf("expect: %w: must be open or the closedAt of an answer", room.ErrInvalid)
+	}
+	var before people.Report
+	r, err := a.cfg.People.Answer(ctx, api.ClaimsOf(ctx).User, id, b.Answer, func(stored people.Report) error {
+		if before = stored; b.Expect != "" && !stored.Open() && !stored.Closed.Equal(expected) {
+			return room.ErrConflict
+		}
+		return nil
+	})
+	if errors.Is(err, room.ErrConflict) {
+		err = answeredError{cmp.Or(a.nameOf(ctx, before.AnsweredBy), "Another operator"), before.Answer}
+	}
+	if err := a.Audited(ctx, audit.Entry{Action: "answerReport", Target: id, Room: r.Room, User: r.User, UserName: r.Name, Detail: b.Answer}, err); err != nil {
+		return QueuedReport{}, err
+	}
+	all, _ := a.cfg.People.Reports(ctx) // the context is optional
+	out := a.queued(ctx, all, []*people.Report{&r})[0]
+	if !before.Open() {
+		out.Replaced = &ReplacedAnswer{Answer: before.Answer, By: before.AnsweredBy, ByName: a.nameOf(ctx, before.AnsweredBy)}
+	}
+	return out, nil
+}
