@@ -6,6 +6,7 @@ import { OperatorApi } from "../src/client/core/operator.ts";
 import { Problem } from "../src/client/core/problem.ts";
 import { alternatives, regionLinks, viewOf } from "../src/console/health.ts";
 import { hops, uplink } from "../src/console/path.ts";
+import { roomSearch, userSearch } from "../src/console/search.ts";
 import { tokenIn } from "../src/console/session.ts";
 
 describe("the state of the mesh", () => {
@@ -150,4 +151,17 @@ describe("the operator API", () => {
     t.mock.method(globalThis, "fetch", async () => new Response("<h1>Bad Gateway</h1>", { status: 502 }));
     await assert.rejects(api().mesh(), (error) => !(error instanceof Problem));
   });
+});
+
+test("a search for a link is a search for its ID", () => {
+  const link = "https://a.example/r/k3v9q7m2x4ab";
+  const wrapped = `https://filter.example/?url=${encodeURIComponent(`${link}#key=secret`)}&data=1`;
+  const others = ["/embed/k3v9q7m2x4ab?t=3", "/console#/rooms/k3v9q7m2x4ab", "/v1/rooms/k3v9q7m2x4ab/recording.opus"].map((path) => `https://a.example${path}`);
+  for (const text of [` ${link} `, `${link}/`, `(${link}).`, `${link}#token=${"x".repeat(400)}`, link.toUpperCase(), wrapped, ...others]) {
+    assert.equal(roomSearch(text), "k3v9q7m2x4ab", text);
+  }
+  assert.equal(roomSearch(" 100% Tides "), "100% Tides");
+  assert.equal(userSearch("https://a.example/u/oidc%3AAda."), "oidc:Ada");
+  assert.equal(userSearch("https://a.example/u/ada_?u"), "ada_");
+  assert.equal(userSearch(" Ada L. "), "Ada L.");
 });

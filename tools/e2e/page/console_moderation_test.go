@@ -158,8 +158,9 @@ func TestConsoleInFirefox(t *testing.T) {
 }
 
 // TestConsoleTakedown takes a report of a replay that only its owner can play from hearing it to a takedown and a ban, in a public room.
-// It does the same for a private room on the room's screen.
+// It does the same for a private room on the room's screen, and then cancels a series and answers a report at once with another operator.
 func TestConsoleTakedown(t *testing.T) {
+	expect(t, "409")
 	mesh := e2e.StartNode(t)
 	node := mesh.URLs[0]
 	ada, eve, bob := e2e.NewCaller(t, node, "Ada"), e2e.NewCaller(t, node, "Eve"), e2e.NewCaller(t, node, "Bob")
@@ -212,4 +213,7 @@ func TestConsoleTakedown(t *testing.T) {
 	olga.press("Audit log")
 	olga.until("finds both plays in the audit log", `["Night owls", "Behind doors"].every((title) => [...document.querySelectorAll("tbody tr")].filter(
 		(row) => row.textContent.includes("Opened a private replay") && row.textContent.includes(title)).length === 1)`, e2e.Patience)
+
+	olga.cancelsASeries(t, node)
+	olga.judgesAReplay(t, node, e2e.ConsoleOperator(t, mesh))
 }

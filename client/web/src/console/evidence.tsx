@@ -4,10 +4,11 @@ import type { Evidence, Report } from "../client/core/operator.ts";
 import { Problem } from "../client/core/problem.ts";
 import { absolute } from "./format.ts";
 import { useSession } from "./hooks.ts";
-import { Facts } from "./parts.tsx";
+import { Facts, User } from "./parts.tsx";
 import { explain } from "./session.ts";
 
-type Event = NonNullable<NonNullable<Evidence["snapshot"]>["events"]>[number];
+type Snapshot = NonNullable<Evidence["snapshot"]>;
+type Event = NonNullable<Snapshot["events"]>[number];
 
 /** Clips have no loudness ceiling, so they start quietly. */
 const startVolume = 0.2;
@@ -44,9 +45,11 @@ function Details({ report, evidence }: { report: Report; evidence: Evidence }): 
     <section class="evidence" aria-label="Evidence">
       <h3>Evidence from {absolute(evidence.at)}</h3>
       {evidence.erased && <p>The user has deleted their profile, so the earlier evidence was deleted after the answer.</p>}
+      {snapshot?.room && <RoomText text={snapshot.room} />}
       {snapshot && (
         <Facts
           items={{
+            "Profile of": !report.user && <User id={evidence.user} name={snapshot.nameInRoom || snapshot.name} />,
             Picture: avatar ? <img src={avatar} alt="The user's picture at the time of the report" width={96} height={96} /> : "None",
             "Name in the room": report.room && snapshot.nameInRoom && <bdi translate={false}>{snapshot.nameInRoom}</bdi>,
             "Name in the profile": snapshot.name && <bdi translate={false}>{snapshot.name}</bdi>,
@@ -69,6 +72,30 @@ function Details({ report, evidence }: { report: Report; evidence: Evidence }): 
       {evidence.limited && <p class="soft">A limit on clips or on storage kept some audio out.</p>}
       {clips.length === 0 && !evidence.limited && !evidence.erased && <p class="soft">No audio was kept, or it has expired.</p>}
     </section>
+  );
+}
+
+/** RoomText shows what the room or its replay said at the time of the report. Its links are not clickable, because they may be harmful. */
+function RoomText({ text }: { text: NonNullable<Snapshot["room"]> }): JSX.Element {
+  const { title, description, rules, tags, pins, polls, chapters } = text;
+  const all = { Title: [title], Description: [description], Rules: [rules], Tags: [tags?.join(", ")], "Pinned links": pins, Polls: polls, Chapters: chapters };
+  const items = Object.entries(all).map(
+    ([label, lines = []]) => [label, lines.some(Boolean) && lines.map((line, i) => <Written key={i} text={line} />)] as const,
+  );
+  return (
+    <div class="room-text">
+      <Facts items={Object.fromEntries(items)} />
+      {text.truncated && <p class="soft">Some pins, polls or chapters were too long to keep.</p>}
+    </div>
+  );
+}
+
+/** Written shows a user's text with its line breaks and in its own direction. */
+export function Written({ text }: { text: string | undefined }): JSX.Element {
+  return (
+    <p class="written" dir="auto">
+      {text}
+    </p>
   );
 }
 

@@ -5,6 +5,7 @@ import { marked } from "../text/marks.ts";
 import { useSession } from "./hooks.ts";
 import { BanDialog } from "./moderate.tsx";
 import { Badge, Dialog, Field, User } from "./parts.tsx";
+import { userSearch } from "./search.ts";
 import { explain } from "./session.ts";
 
 /** The syntax of a user ID. Many names have it too. */
@@ -17,7 +18,7 @@ export function FindUserDialog({ close }: { close: () => void }): JSX.Element {
   const [result, setResult] = useState<{ text: string; users?: KnownUser[]; status: string }>();
   const [chosen, choose] = useState<{ user: KnownUser; unknown: boolean }>();
   if (chosen) return <BanDialog {...chosen} close={close} />;
-  const text = draft.trim();
+  const text = userSearch(draft);
   const find = async (event: Event) => {
     event.preventDefault();
     if (text === "") return setResult({ text, status: "Enter a name or a user ID." });

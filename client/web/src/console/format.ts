@@ -57,5 +57,5 @@ export const absolute = (time: string): string => dateTime.format(new Date(time)
 
 /** sentence capitalizes a message from a node and ends it with a period. */
 export function sentence(message: string): string {
-  return message.charAt(0).toUpperCase() + message.slice(1) + (/[.!?]$/.test(message) ? "" : ".");
+  return message.charAt(0).toUpperCase() + message.slice(1) + (/[.!?”]$/.test(message) ? "" : ".");
 }

@@ -9,12 +9,16 @@ import { useSession } from "./hooks.ts";
 import { ActionDialog, Field, User } from "./parts.tsx";
 import { explain } from "./session.ts";
 
+/** answeredMeanwhile reports whether an answer was refused because another operator was faster. */
+export const answeredMeanwhile = (error: unknown): boolean => error instanceof Problem && error.slug === "conflict";
+
 /** answerAfter answers a report, if there is an open one, after the action that the clause done describes. It returns the result's message. */
 async function answerAfter(done: string, api: OperatorApi, report: Report | undefined, answer: string): Promise<string> {
   if (!report?.open) return `${done}.`;
   try {
-    await api.answer(report.id, answer.trim());
+    await api.answer(report, answer.trim());
   } catch (error) {
+    if (answeredMeanwhile(error)) return `${done}, but your answer was not sent. ${explain(error)}`;
     throw new Problem(0, `${done}, but the report is still open. ${explain(error)}`);
   }
   return `${done}, and the report was answered.`;
@@ -60,7 +64,8 @@ export function BanDialog({ user, unknown, report, close }: { user: KnownUser; u
         <User id={user.user} name={user.name} />
       )}
       <p class="soft">
-        The user is disconnected from every room and cannot join again until you lift the ban. Rooms that they host pass to a successor. They see the reason.
+        The user is disconnected from every room and cannot join again until you lift the ban. They see the reason. Their live rooms pass to a successor. Their
+        scheduled rooms and pins are removed permanently.
       </p>
       <Field label="Reason for the ban" value={reason} change={(reason) => change({ reason })} />
       {report?.open && <Field label="Answer to the reporter" value={answer} change={(answer) => change({ answer })} />}

@@ -302,6 +302,7 @@ export function Dialog({ title, close, children }: { title: ComponentChildren; c
 export function ActionDialog({
   title,
   confirm,
+  dismiss = "Cancel",
   danger = false,
   run,
   discard,
@@ -310,6 +311,7 @@ export function ActionDialog({
 }: {
   title: ComponentChildren;
   confirm: string;
+  dismiss?: string;
   danger?: boolean;
   run: () => Promise<string>;
   discard?: () => void;
@@ -348,7 +350,7 @@ export function ActionDialog({
         )}
         <div class="actions">
           <button type="button" class="plain" onClick={finish}>
-            Cancel
+            {dismiss}
           </button>
           <button type="submit" class={danger ? "danger" : "primary"} aria-disabled={busy}>
             {busy ? "Working…" : confirm}

@@ -2,18 +2,17 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { MeshNode, Trace } from "../client/core/operator.ts";
 import { Back, Play, Stop } from "../ui/shared/icons.tsx";
-import { useDraft } from "../ui/shared/draft.ts";
 import { Audience } from "./audience.tsx";
 import { count, loss, millis, none } from "./format.ts";
 import { lossTone } from "./health.ts";
 import { usePoll, useSession } from "./hooks.ts";
-import { BanButton, BanDialog, TakedownButton, TakedownDialog } from "./moderate.tsx";
+import { BanDialog } from "./moderate.tsx";
 import type { Column } from "./parts.tsx";
-import { ActionDialog, Badge, Empty, Facts, Field, Loaded, Panel, Screen, Stats, Table, User } from "./parts.tsx";
+import { ActionDialog, Badge, Empty, Loaded, Panel, Screen, Stats, Table, User } from "./parts.tsx";
 import type { Hop } from "./path.ts";
 import { hops, uplink } from "./path.ts";
 import { Player } from "./player.tsx";
-import { Replay } from "./replay.tsx";
+import { EndDialog, NotLive } from "./room-actions.tsx";
 
 const intervalMs = 3_000;
 const roles: Record<string, string> = { host: "Host", cohost: "Co-host", speaker: "Speaker" };
@@ -76,7 +75,7 @@ export function Room({ id, others }: { id: string; others: MeshNode[] }): JSX.El
           ) : (
             <>
               <NotLive trace={trace} />
-              {trace.state === "ended" && <Audience id={id} />}
+              {trace.state === "ended" && !trace.cancelled && <Audience id={id} />}
             </>
           )
         }
@@ -86,26 +85,8 @@ export function Room({ id, others }: { id: string; others: MeshNode[] }): JSX.El
           <p class="soft">You count as a listener, but the participants do not see your name. The audit log records that you listened.</p>
         </ActionDialog>
       )}
-      {dialog === "end" && <EndDialog id={id} title={title} close={close} />}
+      {dialog === "end" && polled.data && <EndDialog trace={polled.data} close={close} />}
     </Screen>
-  );
-}
-
-/** NotLive shows a scheduled or ended room, and the actions that are still possible. */
-function NotLive({ trace: { room, state, host, recorded } }: { trace: Trace }): JSX.Element {
-  const [dialog, setDialog] = useState<"takedown" | "ban" | null>(null);
-  const close = () => setDialog(null);
-  return (
-    <Panel title={state === "ended" ? "This room has ended" : "This room is not live"} tools={host?.banned && <Badge tone="bad">Host is banned</Badge>}>
-      <Facts items={{ Host: host && <User id={host.user} name={host.name} />, Replay: state === "ended" && !recorded && "None" }} />
-      {recorded && <Replay room={room} />}
-      <div class="actions">
-        {recorded && <TakedownButton open={() => setDialog("takedown")} />}
-        {host && !host.banned && <BanButton user={host} open={() => setDialog("ban")} />}
-      </div>
-      {dialog === "takedown" && <TakedownDialog room={room} close={close} />}
-      {dialog === "ban" && host && <BanDialog user={host} close={close} />}
-    </Panel>
   );
 }
 
@@ -247,31 +228,5 @@ function Channels({ trace: { channels = [], stage } }: { trace: Trace }): JSX.El
     <Panel title="Interpretation channels">
       <Table label="Channels" columns={columns} rows={channels} id={({ language }) => language} />
     </Panel>
-  );
-}
-
-function EndDialog({ id, title, close }: { id: string; title: string; close: () => void }): JSX.Element {
-  const { api } = useSession();
-  const [{ reason }, change, discard] = useDraft(`end ${id}`, () => ({ reason: "" }));
-  const run = async () => {
-    await api.endRoom(id, reason.trim());
-    return "The room has ended.";
-  };
-  return (
-    <ActionDialog
-      title={
-        <>
-          End “<bdi>{title}</bdi>”?
-        </>
-      }
-      confirm="End the room"
-      danger
-      run={run}
-      discard={discard}
-      close={close}
-    >
-      <p class="soft">The audio stops for all participants. An ended room cannot be reopened. The host sees your reason, but not your name.</p>
-      <Field label="Reason (optional)" value={reason} change={(reason) => change({ reason })} />
-    </ActionDialog>
   );
 }

@@ -1,11 +1,12 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import type { LiveRoom } from "../client/core/operator.ts";
+import type { LiveRoom, OtherRoom } from "../client/core/operator.ts";
 import { count, none, plural } from "./format.ts";
 import { useSession } from "./hooks.ts";
 import { usePages } from "./pages.tsx";
 import type { Column } from "./parts.tsx";
-import { Badge, Empty, Loaded, Screen, Search, Table, Time } from "./parts.tsx";
+import { Badge, Empty, Loaded, RoomLink, Screen, Search, Table, Time } from "./parts.tsx";
+import { roomSearch } from "./search.ts";
 
 const columns: Array<Column<LiveRoom>> = [
   { name: "Room", cell: (room) => <RoomName room={room} /> },
@@ -19,9 +20,9 @@ const columns: Array<Column<LiveRoom>> = [
 export function Rooms(): JSX.Element {
   const { api } = useSession();
   const [query, setQuery] = useState("");
-  const search = query.trim();
-  const [polled, more] = usePages("rooms", (cursor) => api.rooms(search, cursor), { refresh: search });
-  const empty = search ? <NoMatch search={search} /> : <Empty title="No live rooms">Rooms appear here when they start.</Empty>;
+  const search = roomSearch(query);
+  const [polled, more, first] = usePages("rooms", (cursor) => api.rooms(search, cursor), { refresh: search });
+  const empty = search ? <NoMatch other={first?.other} /> : <Empty title="No live rooms">Rooms appear here when they start.</Empty>;
   return (
     <Screen
       title="Live rooms"
@@ -39,11 +40,11 @@ export function Rooms(): JSX.Element {
 }
 
 /** NoMatch links to the room whose ID or link was entered, because the list has no ended or scheduled rooms. */
-function NoMatch({ search }: { search: string }): JSX.Element {
-  const id = /(?:^|\/r\/)([\w-]{8,})(?:$|[?#])/.exec(search)?.[1];
+function NoMatch({ other }: { other: OtherRoom | undefined }): JSX.Element {
+  if (!other) return <Empty title="No room matches the search">To see a scheduled or ended room, enter its ID or link.</Empty>;
   return (
-    <Empty title="No live rooms match the search">
-      {id ? <a href={`#/rooms/${id}`}>Open the room with the ID {id}</a> : "To see an ended room, enter its ID or link."}
+    <Empty title={other.state ? "This room is not live" : "This room is restricted to other regions"}>
+      <RoomLink id={other.id} title={other.title} detail={other.state} />
     </Empty>
   );
 }

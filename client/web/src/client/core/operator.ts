@@ -114,6 +114,13 @@ export interface Trace {
   failed?: Array<{ node: string; region: string; problem: string }>;
   complete: boolean;
   host?: KnownUser;
+  /** The owner of the room or its replay, if that is not the host. */
+  owner?: KnownUser;
+  description?: string;
+  startsAt?: string;
+  /** The schedule of the series, if another occurrence will follow. */
+  repeat?: string;
+  cancelled?: boolean;
   /** Whether the room has ended and still has a recording. */
   recorded?: boolean;
 }
@@ -143,6 +150,8 @@ export interface Report {
   title: string;
   host: string;
   hostName?: string;
+  /** The owner of the reported room or replay, if that is not the host. */
+  owner?: KnownUser;
   user?: string;
   name?: string;
   banned?: boolean;
@@ -166,6 +175,8 @@ export interface Report {
 export type Evidence = Schema<"Evidence">;
 
 export type KnownUser = Schema<"KnownUser">;
+
+export type OtherRoom = Schema<"OtherRoom">;
 
 export type Ban = Schema<"Ban">;
 
@@ -223,10 +234,16 @@ export class OperatorApi {
   forget = (node: string): Promise<void> => this.#call("DELETE", `/nodes/${segment(node)}`);
   revokeNode = (node: string): Promise<void> => this.#call("POST", `/nodes/${segment(node)}/revoke`);
 
-  rooms = (q: string, cursor: string): Promise<Page<LiveRoom>> => this.#page(`/rooms${query({ q, cursor })}`, "rooms");
+  /** rooms lists the live rooms that match q. If there are none, other is the room with that ID. */
+  async rooms(q: string, cursor: string): Promise<Page<LiveRoom> & { other: OtherRoom | undefined }> {
+    const body = await this.#call<{ rooms: LiveRoom[]; nextCursor?: string; other?: OtherRoom }>("GET", `/rooms${query({ q, cursor })}`);
+    return { items: body.rooms, next: body.nextCursor ?? "", other: body.other };
+  }
+
   trace = (room: string): Promise<Trace> => this.#callInRegion(room, "GET", `/rooms/${segment(room)}/trace`);
   stats = (room: string): Promise<RoomStats> => this.#callInRegion(room, "GET", `/rooms/${segment(room)}/stats`);
   endRoom = (room: string, reason: string): Promise<void> => this.#callInRegion(room, "POST", `/rooms/${segment(room)}/end`, { reason });
+  stopSeries = (room: string): Promise<void> => this.#callInRegion(room, "DELETE", `/v1/rooms/${segment(room)}/repeat`);
 
   /** listen returns the URL of a room's audio at the node with the given base URL. The node records the request in the audit log. */
   async listen(room: string, base = this.#options.base): Promise<string> {
@@ -244,7 +261,9 @@ export class OperatorApi {
 
   reports = (state: "open" | "answered", cursor: string): Promise<Page<Report>> =>
     this.#page(`/reports${query({ state, order: state === "open" ? "oldest" : "newest", cursor })}`, "reports");
-  answer = (report: string, answer: string): Promise<void> => this.#call("POST", `/reports/${segment(report)}/ack`, { answer });
+  /** answer fails with 409 if the report has been answered since it was read, unless replace is set. */
+  answer = ({ id, closedAt = "open" }: Report, answer: string, replace = false): Promise<void> =>
+    this.#call("POST", `/reports/${segment(id)}/ack`, replace ? { answer } : { answer, expect: closedAt });
   evidence = (report: Report): Promise<Evidence> => this.#callInRegion(report.room, "GET", `/reports/${segment(report.id)}/evidence`);
   evidenceAudio = (report: Report, clip: string): Promise<Blob> =>
     this.#callInRegion(report.room, "GET", `/reports/${segment(report.id)}/evidence/${segment(clip)}`);

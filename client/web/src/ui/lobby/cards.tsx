@@ -112,11 +112,13 @@ function PastCard({ room }: { room: Summary }): JSX.Element {
   return <EndedCard room={room} status={room.cancelled ? text.schedule.cancelled : text.lobby.endedAgo({ ago: ago(room.endedAt, now) })} />;
 }
 
+/** EndedCard credits the owner of a replay that others can play, and otherwise the last host. */
 function EndedCard({ room, status, children }: { room: Summary; status: string; children?: ComponentChildren }): JSX.Element {
-  const host = room.hostName || text.name.unnamed;
+  const owner = room.recordingPrivate ? undefined : room.recordingOwner;
+  const host = (owner ? room.recordingOwnerName : room.hostName) || text.name.unnamed;
   return (
     <RoomLink room={room.id}>
-      <Avatar user={room.host} name={host} />
+      <Avatar user={owner ?? room.host} name={host} />
       <span class="card-words">
         <bdi class="card-title">{room.title}</bdi>
         <span class="soft">

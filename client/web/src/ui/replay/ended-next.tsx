@@ -16,21 +16,27 @@ export { AttendanceDownload } from "./attendance.tsx";
 export { EndedQuestions } from "../questions/entry.tsx";
 export { NextRoom, ScheduleNext } from "./schedule-next.tsx";
 
-export const hostName = (view: View): string => view.participants[view.host]?.name || text.name.unnamed;
+/** credited returns the owner of a replay that others can play, and otherwise the last host. */
+function credited({ host, participants, recording }: View): { user: string; name: string | undefined } {
+  const user = (recording?.access !== "private" && recording?.owner) || host;
+  return { user, name: user === host ? participants[host]?.name : recording?.ownerName };
+}
+
+export const hostName = (view: View): string => credited(view).name || text.name.unnamed;
 
 /** EndedHost links to the host's page and offers to follow the host. A deleted host has neither a name nor a page. */
 export function EndedHost({ view }: { view: View }): JSX.Element | null {
   const { names } = useApp();
-  const name = view.participants[view.host]?.name;
+  const { user, name } = credited(view);
   if (!name) return null;
-  names.set(view.host, name); // for the host's page
+  names.set(user, name); // for the host's page
   return (
     <div class="ended-host">
-      <HostLink user={view.host} class="ended-host-link">
-        <Avatar user={view.host} name={name} size="small" />
+      <HostLink user={user} class="ended-host-link">
+        <Avatar user={user} name={name} size="small" />
         <bdi translate={false}>{name}</bdi>
       </HostLink>
-      <FollowButton host={view.host} name={name} />
+      <FollowButton host={user} name={name} />
     </div>
   );
 }
