@@ -27,7 +27,8 @@ func TestTwoOperatorsAnswerOneReport(t *testing.T) {
 		}
 		first := one.Want(200, "POST", ack, olga, `{"answer":"Banned.","expect":"open"}`).Body
 		time.Sleep(time.Second)
-		if again := one.Want(200, "POST", ack, olga, `{"answer":"Banned.","expect":"open"}`).Body; again["closedAt"] != first["closedAt"] || again["replaced"] != nil {
+		again := one.Want(200, "POST", ack, olga, `{"answer":"Banned.","expect":"open"}`).Body
+		if again["closedAt"] != first["closedAt"] || again["replaced"] != nil {
 			t.Errorf("a repeated request changed the report: %v", again)
 		}
 		for _, late := range []string{omar, olga} { // operators can share a user
