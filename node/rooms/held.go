@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rotunda/control/access"
+	"rotunda/control/auth/token"
 	"rotunda/internal/wait"
 	"rotunda/node/media"
 	"rotunda/node/media/whip"
@@ -17,10 +18,10 @@ const holdMax = time.Minute
 var errHoldEnded = fmt.Errorf("%w: it has ended", whip.ErrUnknown)
 
 // heldSession is a listener's connection that does not belong to the room's audience until it is started. Clients open one
-// while their user can still decline a handoff.
+// while they obtain a token, and while their user can still decline a handoff.
 type heldSession struct {
 	*media.Session
-	join   func(context.Context) error
+	join   func(context.Context, token.Claims) error
 	expiry *time.Timer
 
 	mu      wait.Mutex // guards started; held while the session joins
@@ -29,7 +30,7 @@ type heldSession struct {
 
 var _ whip.Held = (*heldSession)(nil)
 
-func holdSession(s *media.Session, join func(context.Context) error) *heldSession {
+func holdSession(s *media.Session, join func(context.Context, token.Claims) error) *heldSession {
 	s.Hear(false)
 	h := &heldSession{Session: s, join: join, expiry: time.AfterFunc(holdMax, s.Close)}
 	s.AfterDone(func() { h.expiry.Stop() })
@@ -37,7 +38,7 @@ func holdSession(s *media.Session, join func(context.Context) error) *heldSessio
 }
 
 // Start implements whip.Held.
-func (h *heldSession) Start(ctx context.Context) error {
+func (h *heldSession) Start(ctx context.Context, c token.Claims) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.started {
@@ -46,7 +47,7 @@ func (h *heldSession) Start(ctx context.Context) error {
 	if !h.expiry.Stop() {
 		return errHoldEnded
 	}
-	if err := h.join(ctx); err != nil {
+	if err := h.join(ctx, c); err != nil {
 		h.Close()
 		return err
 	}
@@ -54,21 +55,23 @@ func (h *heldSession) Start(ctx context.Context) error {
 	return nil
 }
 
-// startHeld admits the player of a held session to the room, with the credentials that opened the session.
-func (rs *Rooms) startHeld(ctx context.Context, r *server, p *player, s *media.Session, q access.Request, pass string) error {
+// startHeld admits the player of a held session to the room, with the credentials of the request that starts it.
+func (rs *Rooms) startHeld(ctx context.Context, r *server, p *player, s *media.Session, c token.Claims, pass string) error {
 	held := rs.hold(r.id)
 	if held != r { // the session has ended, and released the room
 		rs.release(held)
 		return errHoldEnded
 	}
-	err := rs.admit(ctx, r, p.user, pass, admission{listens: true, waits: p.waits})
+	p.user, p.name = c.User, c.Name
+	err := rs.admit(ctx, r, p.user, pass, admission{listens: true, waits: p.waits, guestSince: c.GuestCreated()})
 	if err == nil {
-		err = rs.seat(r, p, s, q)
+		err = rs.seat(r, p, s, requestOf(ctx, access.WHEP, c))
 	}
 	if err != nil {
 		rs.release(r)
 		return err
 	}
 	p.applyHearing()
+	rs.cfg.Logger.Info("media session started", "kind", whip.Play, "room", r.id, "user", p.user, "session", s.ID())
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/access"
+	"rotunda/control/auth/token"
 	"rotunda/control/room"
 	"rotunda/node/media"
 	"rotunda/node/media/audiosocket"
@@ -170,17 +171,17 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 	if q.SaveData {
 		s.SaveData()
 	}
-	if q.Wait || q.Hold {
+	if q.Wait || q.Hold && q.Claims.User != "" { // a user waits for an anonymous held session, which starts as soon as they have a token
 		s.Untimed()
 	}
-	p, request := newPlayer(q.Claims.User, q.Claims.Name, s, d), requestOf(ctx, access.WHEP, q.Claims)
+	p := newPlayer(q.Claims.User, q.Claims.Name, s, d)
 	p.silentJoin, p.waits = q.Probe, q.Wait
 	var session whip.Session = s
 	if q.Hold {
 		pass := q.Pass // capturing q in the closure would keep the SDP offer in memory
-		session = holdSession(s, func(ctx context.Context) error { return rs.startHeld(ctx, r, p, s, request, pass) })
+		session = holdSession(s, func(ctx context.Context, c token.Claims) error { return rs.startHeld(ctx, r, p, s, c, pass) })
 		s.AfterDone(func() { rs.release(r) })
-	} else if err := rs.seat(r, p, s, request); err != nil {
+	} else if err := rs.seat(r, p, s, requestOf(ctx, access.WHEP, q.Claims)); err != nil {
 		s.Close()
 		return nil, "", err
 	}

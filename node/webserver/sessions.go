@@ -27,6 +27,9 @@ func (s *server) openSession(ctx context.Context, q whip.Request) (_ whip.Sessio
 		who: listenerOf(q.Room, q.Claims.User, q.Address), pool: webRTCPlaces,
 		pinned: q.Pinned || q.Nearer, sentOn: q.SentOn, optional: q.Probe || q.Hold || q.Nearer,
 	}
+	if q.Hold {
+		a.who.Address = "" // or it would take the turn of an anonymous listener who waits at the same address
+	}
 	if q.Overflow && q.Kind == whip.Play && !a.optional {
 		a.cdn = s.cdnFor(ctx, q.Room)
 	}

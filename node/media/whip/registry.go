@@ -1,6 +1,7 @@
 package whip
 
 import (
+	"cmp"
 	"sync"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
@@ -11,7 +12,7 @@ import (
 // entry is one session and whose it is.
 type entry struct {
 	session Session
-	user    rotunda.UserID
+	user    rotunda.UserID // empty for an anonymous listener; guarded by registry.mu
 	room    rotunda.RoomID
 	kind    Kind
 	tag     string // entity tag of its ICE session; guarded by registry.mu
@@ -79,20 +80,30 @@ func (r *registry) retag(e *entry, ufrag string) string {
 	return e.tag
 }
 
-// find returns the session of that id, open or ended, if it has that address and belongs to user. One lock covers both tables, because a session
-// can move between them at any time.
+// adopt makes user the owner of an anonymous session. It reports whether the session belongs to user.
+func (r *registry) adopt(e *entry, user rotunda.UserID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	e.user = cmp.Or(e.user, user)
+	return e.user == user
+}
+
+// find returns the session of that id, open or ended, if it has that address and is anonymous or belongs to user. One lock covers both tables,
+// because a session can move between them at any time.
 func (r *registry) find(id string, room rotunda.RoomID, kind Kind, user rotunda.UserID) (*entry, error) {
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	e := r.open[id]
 	if e == nil && r.ended != nil {
 		e, _ = r.ended.Peek(id)
 	}
-	r.mu.Unlock()
 	switch {
-	case e == nil || e.room != room || e.kind != kind || e.user != user && e.ended():
+	case e == nil || e.room != room || e.kind != kind:
 		return nil, ErrUnknown
-	case e.user != user:
-		return nil, errForeign
+	case e.user == "" || e.user == user:
+		return e, nil
+	case e.ended():
+		return nil, ErrUnknown
 	}
-	return e, nil
+	return nil, errForeign
 }

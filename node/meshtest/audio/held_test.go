@@ -3,6 +3,7 @@ package audio_test
 import (
 	"net/http"
 	"net/url"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,6 +65,41 @@ func TestAHeldListenerJoinsOnlyWhenStarted(t *testing.T) {
 		}
 		ada.Expect(http.StatusOK, "DELETE", api.RoomPath(id, "/participants/"+users[2]), `{"ban":true}`)
 		meshtest.WantEndWithin(t, "the session of a banned listener", held[2].player.Done(), time.Second)
+	})
+}
+
+func TestAnAnonymousHeldSessionJoinsAsTheUserWhoStartsIt(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m, us, eu, _ := meshtest.ThreeContinents(t)
+		edge := m.AddEdge("ap-south")
+		ada := us.Guest("ada")
+		id := ada.CreateRoom()
+		ada.Speak(id, 440)
+		ssrc := ada.AwaitSpeaker(id, ada).SSRC
+		ban := func(u *meshtest.User) {
+			ada.Expect(http.StatusOK, "DELETE", api.RoomPath(id, "/participants/"+string(u.User)), `{"ban":true}`)
+		}
+		for _, n := range []*meshtest.Node{eu, edge} {
+			h, bob := hold(t, n.Bearer(""), id), n.Guest("bob")
+			bob.Expect(http.StatusNoContent, "POST", h.start, "")
+			n.Guest("mallory").Expect(http.StatusForbidden, "POST", h.start, "")
+			h.Expect(http.StatusForbidden, "DELETE", strings.TrimSuffix(h.start, "/start"), "")
+			time.Sleep(10 * time.Second)
+			if got := h.meter.Packets(ssrc); got < 9*50 {
+				t.Errorf("the listener has received %d packets in 10 s", got)
+			}
+			meshtest.WantText(t, "the listeners", ada.Expect(http.StatusOK, "GET", api.RoomPath(id, "/participants"), ""), true, string(bob.User))
+			ban(bob)
+			meshtest.WantEndWithin(t, "the session of a banned listener", h.player.Done(), time.Second)
+
+			h = hold(t, n.Bearer(""), id)
+			meshtest.WantText(t, "the start by a banned user", bob.Expect(http.StatusForbidden, "POST", h.start, ""), true, "problem:banned")
+			meshtest.WantEndWithin(t, "a refused session", h.player.Done(), time.Second)
+			if got := h.meter.Packets(ssrc); got > 0 {
+				t.Errorf("a banned user has received %d packets", got)
+			}
+		}
 	})
 }
 
