@@ -2,7 +2,7 @@
 //
 // Builds the web client into DIR, by default dist/, which the Go package embeds. The output has scripts and a style
 // sheet named by content hash, the page that loads them, and the files in public/. The build is reproducible.
-import { build, transform } from "esbuild";
+import { build } from "esbuild";
 import { createHash } from "node:crypto";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { gzipSync } from "node:zlib";
@@ -72,8 +72,8 @@ const withImports = (file, seen = new Set()) => {
 // What the script imports is named beside it, so that it is not fetched after it.
 const parts = [...withImports(script)].filter((file) => file !== script).map((file) => `<link rel="modulepreload" href="/${relative(file)}" />`);
 const languages = outputs.filter(([, { entryPoint }]) => entryPoint?.startsWith("src/text/messages/")).map(([file]) => file);
-// The lobby is an on-demand part. A visit that starts there preloads it, and the messages that it waits for.
-const lobby = [...withImports(entryOf("src/ui/lobby/lobby.tsx"))].filter((file) => !withImports(script).has(file));
+// The lobby and the replay are on-demand parts. A visit that starts at one preloads it, and the messages that it waits for.
+const filesOfPart = (source) => [...withImports(entryOf(source))].filter((file) => !withImports(script).has(file));
 const rests = outputs.filter(([, { entryPoint }]) => entryPoint?.startsWith("rest:")).map(([file]) => file);
 const url = (file) => `/${relative(file)}`;
 const byLanguage = (files) => JSON.stringify(Object.fromEntries(files.map((file) => [path.basename(file).slice(0, 2), url(file)])));
@@ -81,8 +81,10 @@ const catalogues = await Promise.all(
   languages.toSorted().map(async (file) => [path.basename(file).slice(0, 2), await readCatalogue(path.join(here, metafile.outputs[file].entryPoint))]),
 );
 const inEachLanguage = (pick) => JSON.stringify(Object.fromEntries(catalogues.map(([language, catalogue]) => [language, pick(catalogue)])));
-const start = await transform(await readFile(path.join(here, "src/start.ts"), "utf8"), {
-  loader: "ts",
+const start = await build({
+  entryPoints: [path.join(here, "src/start.ts")],
+  bundle: true,
+  write: false,
   minify: true,
   format: "iife",
   charset: "utf8",
@@ -90,7 +92,8 @@ const start = await transform(await readFile(path.join(here, "src/start.ts"), "u
   define: {
     LANGUAGES: byLanguage(languages),
     RESTS: byLanguage(rests),
-    LOBBY: JSON.stringify(lobby.map(url)),
+    LOBBY: JSON.stringify(filesOfPart("src/ui/lobby/lobby.tsx").map(url)),
+    REPLAY: JSON.stringify(filesOfPart("src/ui/replay/replay.tsx").map(url)),
     TOO_OLD: inEachLanguage(({ browser }) => browser.tooOld),
   },
 });
@@ -121,11 +124,12 @@ await build({
 });
 // The public client, its React hooks and their types. The URLs are a stable API, and npmpack packs this directory.
 // The hooks import the client instead of containing a second copy of it, and the other parts load on demand.
-const clientFiles = { "./client.ts": "./v1.js", "../graph/graph.ts": "./v1-leveller.js", "./captions.ts": "./v1-captions.js", "./resume.ts": "./v1-resume.js", "./backfill.ts": "./v1-backfill.js", "./reporter.ts": "./v1-reporter.js", "./overflow.ts": "./v1-overflow.js" };
+const clientFiles = { "./client.ts": "./v1.js", "./finder.ts": "./v1-finder.js", "../graph/graph.ts": "./v1-leveller.js", "./captions.ts": "./v1-captions.js", "./resume.ts": "./v1-resume.js", "./backfill.ts": "./v1-backfill.js", "./reporter.ts": "./v1-reporter.js", "./overflow.ts": "./v1-overflow.js" };
 await build({
   entryPoints: {
     v1: path.join(here, "src/client/client.ts"),
     "v1-captions": path.join(here, "src/client/room/captions.ts"),
+    "v1-finder": path.join(here, "src/client/room/finder.ts"),
     "v1-leveller": path.join(here, "src/client/graph/graph.ts"),
     "v1-noise": path.join(here, "src/client/graph/noise-thread.ts"),
     "v1-backfill": path.join(here, "src/client/room/backfill.ts"),
@@ -164,7 +168,7 @@ const types = await clientTypes();
 await writeFile(path.join(dist, "client/v1.d.ts"), types.client);
 await writeFile(path.join(dist, "client/v1-react.d.ts"), types.react);
 const page = await readFile(path.join(here, "src/index.html"), "utf8");
-const filled = { "%START%": start.code.trim(), "%PARTS%": parts.join("\n    "), "%SCRIPT%": `/${relative(script)}`, "%STYLE%": `/${relative(style)}` };
+const filled = { "%START%": start.outputFiles[0].text.trim(), "%PARTS%": parts.join("\n    "), "%SCRIPT%": `/${relative(script)}`, "%STYLE%": `/${relative(style)}` };
 await writeFile(path.join(dist, "index.html"), page.replaceAll(/%[A-Z]+%/g, (name) => filled[name]));
 // The operator console is a separate build. Sharing chunks with it would split the listener's first load into more files.
 const operator = await build({

@@ -27,7 +27,9 @@ const (
 )
 
 // textTypes lists the media types that are compressed. Event streams are not among them, because they must not be buffered.
-var textTypes = []string{"application/json", "application/rss+xml", "application/vnd.oai.openapi+json", "text/calendar", "text/csv", "text/plain", "text/vtt"}
+var textTypes = []string{
+	"application/json", "application/rss+xml", "application/vnd.oai.openapi+json", "text/calendar", "text/csv", "text/html", "text/plain", "text/vtt",
+}
 
 // Compressor compresses responses. It is safe for concurrent use.
 type Compressor struct {

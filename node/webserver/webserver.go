@@ -25,6 +25,7 @@ import (
 	"rotunda/control/api/routes"
 	"rotunda/control/auth/token"
 	"rotunda/control/people"
+	"rotunda/control/room"
 	"rotunda/internal/textfile"
 	"rotunda/metrics"
 	"rotunda/node/config"
@@ -124,12 +125,13 @@ func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 		Admitted: func(id rotunda.RoomID) (preview.Preview, bool) { return s.admittedCardOf(ctx, id) }, CDN: s.arrivalCDN,
 	}}
 	pages := webapp.Handler(branding, func(id rotunda.RoomID, query url.Values) string {
-		return cards.Tags(id, query) + embeds.Discovery(id, query)
+		return cards.Tags(id, query) + embeds.Discovery(id, query) + s.endedTag(ctx, id)
 	})
 	s.addPage("", "/", api.ProxyOrServe, s.withPeerAssets(pages).ServeHTTP)
-	s.addPage(http.MethodGet, "/r/{room}", api.RedirectOrServe, func(w http.ResponseWriter, r *http.Request) {
-		pages.ServeHTTP(w, webapp.WithCDN(r, s.arrivalCDN(r)))
-	})
+	s.API.Handle(api.Operation{
+		Method: http.MethodGet, Path: "/r/{room}", Kind: api.Web, Guard: api.Unguarded, Compressed: true,
+		Edge: api.RedirectOrServe, Tokens: api.NoTokens, Audit: api.NotAudited,
+	}, func(w http.ResponseWriter, r *http.Request) { pages.ServeHTTP(w, webapp.WithCDN(r, s.arrivalCDN(r))) })
 	s.addPage(http.MethodGet, "/cdn/{path...}", api.Proxy, s.serveToCDN)
 	for _, path := range []string{"/r/", "/R/", "/u/{user}/{$}", "/transfer", "/console", "/console/{$}"} {
 		s.addPage(http.MethodGet, path, api.RedirectOrServe, pages.ServeHTTP)
@@ -151,6 +153,17 @@ func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 		Edge: api.RedirectOrServe, Tokens: api.MediaTokens, Audit: api.NotAudited,
 		Refuse: func(w http.ResponseWriter, r *http.Request, err error) { embeds.Refuse(w, r, s.API.StatusOf(err)) },
 	}, embeds.Player)
+}
+
+// endedTag returns the element that makes the page of an ended room preload the replay's scripts. A confidential room's state is not revealed.
+func (s *server) endedTag(ctx context.Context, id rotunda.RoomID) string {
+	if id.Confidential() {
+		return ""
+	}
+	if summary, _ := s.Control.Find(ctx, id); summary.State != room.Ended {
+		return ""
+	}
+	return "    <meta name=\"room-ended\" />\n"
 }
 
 // addPage adds a page or a file that is the same for every caller.
@@ -175,7 +188,7 @@ func (s *server) addMedia(external, embedded whip.Relays) {
 	}, s.redirectToNearer(s.serveStream))
 }
 
-// addSessions adds the routes of WHIP or WHEP. Those of an open session are unguarded, because its lease ends with its access.
+// addSessions adds the routes of WHIP or WHEP. Those that change or end a session are unguarded, because its lease ends with its access.
 func (s *server) addSessions(sessions *whip.Server, kind whip.Kind, audit api.Auditing) {
 	endpoint, listens := "/v1/rooms/{room}/"+string(kind), kind == whip.Play
 	add := func(path string, guard api.Guard, audit api.Auditing, h http.HandlerFunc, methods ...string) {
@@ -197,7 +210,7 @@ func (s *server) addSessions(sessions *whip.Server, kind whip.Kind, audit api.Au
 	resource := func(w http.ResponseWriter, r *http.Request) { sessions.Resource(w, r, kind) }
 	add(endpoint+"/{session}", api.Unguarded, api.NotAudited, resource, http.MethodPatch, http.MethodDelete)
 	if listens {
-		add(endpoint+"/{session}/start", api.Unguarded, api.NotAudited, sessions.Start, http.MethodPost)
+		add(endpoint+"/{session}/start", api.Guarded, api.NotAudited, sessions.Start, http.MethodPost)
 	}
 }
 

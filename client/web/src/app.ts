@@ -12,6 +12,7 @@ import { Store } from "./client/core/store.ts";
 import { Trust } from "./client/core/trust.ts";
 import { Writes } from "./client/core/writes.ts";
 import { BackgroundRoom } from "./client/room/background.ts";
+import { withEarlyRequests } from "./client/room/early-requests.ts";
 import { accountPrefix, expired, Identities, requireLogin, signedOutKey } from "./client/room/identity.ts";
 import { keepInvitation, loadInvitation } from "./client/room/invitations.ts";
 import { rememberLanguage } from "./client/room/language-choice.ts";
@@ -168,7 +169,7 @@ export class App {
   }
 
   /** send is like fetch, and signs out an account or a host with a link whose token has been revoked. A guest's cookies are checked by resume. */
-  readonly #send = watchingRevocation(this.#trust.fetch, (revoked) => {
+  readonly #send = watchingRevocation(withEarlyRequests(this.#trust.fetch), (revoked) => {
     const { user = "", token } = this.#identities.load(null, null) ?? {};
     if (revoked === token && (user.startsWith(accountPrefix) || user.startsWith(hostLinkPrefix))) this.#signedOutElsewhere();
   });
@@ -278,7 +279,7 @@ export class App {
     const { identity, door } = this.state.value;
     if (session.shown.value.cached && !identity && door?.guests) return void (this.#identities.name = name.trim());
     try {
-      await this.identify(name);
+      await (door?.guests ? session.connectWhile(this.identify(name)) : this.identify(name));
     } catch (error) {
       if (!unavailable(error) || isPrivate(session.shown.value.view?.id ?? "")) throw error;
       const retry = async () => {

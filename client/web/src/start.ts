@@ -1,14 +1,16 @@
 // This script is inlined in the page and runs first. It preloads the user's language in parallel with the main script,
-// and the lobby if the visit starts there.
+// and the lobby or the replay if the visit starts there. It also sends a room's first requests.
 // It warns if the browser is older than those of oldest.mjs.
 // If the script, the style sheet or every language fails to load, for example after a network change, it waits until a
 // node responds and then reloads the page.
+import { sendEarlyRequests } from "./client/room/early-requests.ts";
 
 /** The URL of each language file. The build defines it. */
 declare const LANGUAGES: Record<string, string>;
-/** The URL of the rest of each language, and the URLs of the lobby's scripts. */
+/** The URL of the rest of each language, and the URLs of the scripts of the lobby and of the replay. */
 declare const RESTS: Record<string, string>;
 declare const LOBBY: string[];
+declare const REPLAY: string[];
 /** The warning for an old browser, in each language. */
 declare const TOO_OLD: Record<string, string>;
 
@@ -59,9 +61,12 @@ try {
   // storage is unavailable
 }
 const spoken = [chosen, ...navigator.languages].map((each) => each?.slice(0, 2) ?? "").find((each) => each in LANGUAGES) ?? "en";
-for (const href of [LANGUAGES[spoken], ...(location.pathname === "/" ? [RESTS[spoken], ...LOBBY] : [])]) {
-  document.head.append(Object.assign(document.createElement("link"), { rel: "modulepreload", href }));
-}
+const preload = (...urls: Array<string | undefined>): void =>
+  document.head.append(...urls.map((href) => Object.assign(document.createElement("link"), { rel: "modulepreload", href })));
+preload(LANGUAGES[spoken]);
+if (location.pathname === "/") preload(RESTS[spoken], ...LOBBY);
+// The node adds this element after this script. The page is parsed long before the main script arrives.
+document.addEventListener("readystatechange", () => document.querySelector("meta[name=room-ended]") && preload(RESTS[spoken], ...REPLAY), { once: true });
 
 // Chrome 111, Firefox 113 and Safari 16.2 introduced color-mix. The page still tries to start, because listening may work.
 if (!CSS.supports("color", "color-mix(in srgb, red, red)")) {
@@ -69,3 +74,7 @@ if (!CSS.supports("color", "color-mix(in srgb, red, red)")) {
   warning.setAttribute("role", "alert");
   document.addEventListener("DOMContentLoaded", () => document.body.prepend(warning));
 }
+
+sendEarlyRequests();
+// The first use of WebRTC starts the browser's media threads, which would otherwise delay the offer.
+if (location.pathname.startsWith("/r/")) setTimeout(() => globalThis.RTCRtpReceiver?.getCapabilities("audio"));

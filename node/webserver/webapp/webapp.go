@@ -229,7 +229,7 @@ func compressed(body []byte) []byte {
 	return b.Bytes()
 }
 
-// withHead is the page with more lines at the end of its head. It is made for one answer and not compressed: it has two kilobytes. Like the
+// withHead is the page with more lines at the end of its head. It is made for one response, which the route may compress. Like the
 // page without them it is asked for again each time, by its tag, because it names the bundle's files, which an upgrade replaces.
 func (a *asset) withHead(more string) *asset {
 	before, after, ok := bytes.Cut(a.body, []byte("</head>"))

@@ -42,7 +42,7 @@ export async function negotiate(options: {
   moved?: string; // why the listener moved here from another node
   music?: boolean; // send in stereo, without DTX, at up to 128 kbit/s
   saveData?: boolean; // receive the low-bitrate rendition
-  flags?: readonly OfferFlag[];
+  flags?: () => readonly OfferFlag[]; // called when an offer is sent
   language?: string; // receive this interpretation channel
   replaces?: () => string; // returns the name of the session that this one replaces, or ""
   accepted: (session: string | null, name: string | null) => void;
@@ -60,20 +60,22 @@ export async function negotiate(options: {
   let answered = "";
   let switching = Promise.resolve();
   const offer = async (iceRestart = false) => inStereo((await peer.createOffer({ iceRestart })).sdp ?? "");
-  const apply = async (sdp: string) => {
-    await peer.setLocalDescription({ type: "offer", sdp });
-    await peer.setRemoteDescription({ type: "answer", sdp: music ? asMusic(answered) : answered });
-  };
+  const setOffer = (sdp: string) => peer.setLocalDescription({ type: "offer", sdp });
+  const setAnswer = () => peer.setRemoteDescription({ type: "answer", sdp: music ? asMusic(answered) : answered });
   // A node's embedded TURN relay reaches only that node, so the relays must come from this answer. Setting the local
-  // description starts ICE gathering, so it is delayed until the relays are known (RFC 9725 §4.6).
+  // description starts ICE gathering, so it waits for the answer if relays are wanted (RFC 9725 §4.6).
   const open = async (withRelays: boolean, iceRestart: boolean) => {
     const sdp = await offer(iceRestart);
     const sent = sdp.replaceAll(":actpass", ":passive"); // the node then starts the DTLS handshake, which saves a round trip
-    const { answer, session, name, relays } = await api.offer(base, room, kind, sent, limit.signal, options.pass, iceRestart ? "" : options.moved, options.saveData, options.language, options.replaces?.(), options.flags);
+    const [{ answer, session, name, relays }] = await Promise.all([
+      api.offer(base, room, kind, sent, limit.signal, options.pass, iceRestart ? "" : options.moved, options.saveData, options.language, options.replaces?.(), options.flags?.()),
+      withRelays || setOffer(sdp),
+    ]);
     options.accepted(session, name);
     if (withRelays && relays.length > 0) peer.setConfiguration({ ...peer.getConfiguration(), iceServers: relays });
     answered = answer;
-    await apply(sdp);
+    if (withRelays) await setOffer(sdp);
+    await setAnswer();
     return { session, hasRelays: relays.length > 0 };
   };
   try {
@@ -90,7 +92,7 @@ export async function negotiate(options: {
     await connected(peer, limit.signal);
     if (withRelays && hasRelays) needsRelay = await relayed(peer);
     return (wanted) => {
-      if (wanted !== music) switching = switching.then(async () => apply(await offer())).catch(() => undefined); // on failure, the encoder stays as it is
+      if (wanted !== music) switching = switching.then(() => offer().then(setOffer).then(setAnswer)).catch(() => undefined); // on failure, the encoder stays as it is
       music = wanted;
     };
   } finally {

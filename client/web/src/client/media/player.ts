@@ -2,6 +2,7 @@ import type { Api, OfferFlag } from "../core/api.ts";
 import type { Line } from "../core/line.ts";
 import { Problem } from "../core/problem.ts";
 import type { MoveReason, Route } from "../core/route.ts";
+import { anySignal } from "../core/signals.ts";
 import type { Source } from "../core/speaking.ts";
 import { receivedOf } from "../core/liveness.ts";
 import type { Received } from "../room/guard.ts";
@@ -273,8 +274,17 @@ export class Player {
     const choice = this.#choice.signal;
     const peer = openPeer();
     let session: string | null = null;
+    let joining: Promise<void> | undefined; // set if the session is held
+    let started: Promise<boolean> | undefined;
+    const refusal = new AbortController(); // aborted if the held session does not start
+    const start = async (url: string) => {
+      if (peer.signalingState === "closed") return false;
+      await api.start(url, signal).catch((error: unknown) => refusal.abort(error));
+      return true;
+    };
     const accepted = (url: string | null) => {
       session = url;
+      started = joining?.then(() => start(url ?? "")); // in parallel with the handshake
       this.#referrals = 0;
       this.#hangUpLost();
       route.answered(base);
@@ -286,20 +296,18 @@ export class Player {
     try {
       const receivers = Array.from({ length: this.#tracks }, () => peer.addTransceiver("audio", { direction: "recvonly" }).receiver);
       const moved = base === (this.base || route.own) ? "" : reason;
-      const joining = this.#options.joining?.();
-      const options = { pass: pass(), moved, saveData: saveData?.() ?? false, flags: this.#flags(!!joining, moved), language, replaces, accepted };
-      await negotiate({ peer, api, base, room, kind: "whep", signal, ...options }).catch(async (error: unknown) => {
+      const flags = () => this.#flags(!!(joining = this.#options.joining?.()), moved);
+      const options = { pass: pass(), moved, saveData: saveData?.() ?? false, flags, language, replaces, accepted };
+      await negotiate({ peer, api, base, room, kind: "whep", signal: anySignal(signal, refusal.signal), ...options }).catch(async (error: unknown) => {
+        if (joining && error instanceof Problem) throw error;
         if (error instanceof Problem && error.cdn) await this.#options.overflow?.(error.cdn);
         if (error instanceof Problem && error.slug === "elsewhere") this.#referrals++;
         if (session !== null && !signal.aborted && !this.#current) this.#failed(began);
         throw error;
       });
       this.#failing = undefined;
-      if (joining) {
-        if (!(await Promise.race([joining.then(() => true), ended(peer, signal)]))) return;
-        // If start fails, reconnect without hold. That reports the reason.
-        if (!(await api.start(session ?? "", signal).then(() => true, () => false))) return;
-      }
+      if (started && !(await Promise.race([started, ended(peer, signal)]))) return;
+      refusal.signal.throwIfAborted();
       const tracks = receivers.map(({ track }) => track);
       choice.throwIfAborted();
       const switching = language !== this.#current?.language;
@@ -312,7 +320,9 @@ export class Player {
       this.#watchClose(peer, receivers[0]?.transport);
       this.#opened(base, false);
       opened();
-      await over;
+      return await over;
+    } catch (error) {
+      if (!joining || !(error instanceof Problem) || this.#options.joining?.()) throw error;
     } finally {
       const lost = this.peer === peer && !signal.aborted;
       if (this.peer === peer) this.#current = undefined;
@@ -320,6 +330,8 @@ export class Player {
       if (lost) this.#lost = this.session;
       else if (session !== null && !this.#over) api.hangUp(session);
     }
+    // The user has joined, but the node has refused the held session. An ordinary one may be admitted, or gets a position in line.
+    return this.#connect(opened, signal, base, reason);
   }
 
   #hangUpLost(): void {

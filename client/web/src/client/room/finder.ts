@@ -1,3 +1,4 @@
+// The search for the nearest node. It loads on demand, and the public client serves it as /client/v1-finder.js.
 import type { Api, RegionEdge } from "../core/api.ts";
 import type { Hint, MeshNode, Probe } from "../core/nearest.ts";
 import { hintAgeMaxMs, noise, Policy, Search, timeoutMs } from "../core/nearest.ts";

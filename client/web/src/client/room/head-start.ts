@@ -41,7 +41,8 @@ export class HeadStart {
   /** prepare schedules the connection of a user who may join soon. */
   prepare(ms: number): void {
     this.#plan = "prepared";
-    this.#schedule(ms);
+    if (ms > 0) this.#schedule(ms);
+    else this.#connect();
   }
 
   /** retry schedules another connection after a failure. */

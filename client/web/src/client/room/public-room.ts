@@ -179,8 +179,9 @@ export class PublicRoom extends OpenRoom implements Room {
   }
 
   async #listen(signal: AbortSignal): Promise<void> {
-    this.unlock();
-    await this.#identify(signal).catch((error: unknown) => {
+    const identified = this.connectWhile(this.#identify(signal));
+    this.unlock(); // the browser creates the offer meanwhile
+    await identified.catch((error: unknown) => {
       if (!unavailable(error) || isPrivate(this.id)) throw error; // an edge without a core node still admits anonymous listeners
       signal.throwIfAborted();
     });

@@ -225,6 +225,18 @@ export class Session implements SessionContext {
     this.#headStart.prepare(ms);
   }
 
+  /** connectWhile prepares the connection of a user who has no identity yet, while identifying obtains one. It settles like identifying. */
+  async connectWhile(identifying: Promise<unknown>): Promise<void> {
+    if (this.me === undefined && !this.waits) this.prepare(0);
+    await identifying.catch((error: unknown) => {
+      if (!this.shown.value.joined) {
+        this.#headStart.cancel();
+        this.#player.disconnect();
+      }
+      throw error;
+    });
+  }
+
   /** join starts playback, or waits until a scheduled room starts. The caller has already obtained the identity. */
   join(): void {
     if (this.#closed) return;

@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { View } from "../../client/core/view.ts";
 import { moderates } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
@@ -22,6 +22,8 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   const changes = recording !== undefined || admits(session, view);
   useEffect(() => (changes ? session.followEnded() : undefined), [session, changes]);
   const replay = useLater(playable === true, () => import("./replay.tsx"));
+  const revision = JSON.stringify([session.me, recording]);
+  const index = useMemo(() => (playable && !replay ? session.api.recorded().catch(() => undefined) : undefined), [revision]); // loads with the code
   const cohosted = ownerOf(view) !== session.me && moderates(session.role);
   const summary = useLater(ownerOf(view) === session.me || cohosted, () => import("./summary.tsx"));
   const next = useLater(false, () => import("./ended-next.tsx"));
@@ -56,7 +58,7 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   if (!playable) return <Farewell title={text.gone.ended} lead={`${view.title}. ${text.gone.endedLead}`} below={actions} />;
   if (!replay) return <main class="room" aria-busy="true" />;
   return (
-    <replay.Replay session={session} view={view} owns={owns} speaks={speaks} deleted={() => setDeleted(true)}>
+    <replay.Replay session={session} view={view} index={index} owns={owns} speaks={speaks} deleted={() => setDeleted(true)}>
       {actions}
     </replay.Replay>
   );

@@ -23,8 +23,9 @@ const empty: Index = { recorded: null, original: null, language: "", failure: nu
 /**
  * useIndex loads a recording's index in the user's audio language, and again when revision, the user or the language
  * changes. If a channel fails to load, it selects the original. The function that it returns reloads the index.
+ * The first load uses the result of requested, if there is one.
  */
-export function useIndex(session: Session, revision: string): [Index, () => Promise<void>] {
+export function useIndex(session: Session, revision: string, requested?: Promise<Recorded | undefined>): [Index, () => Promise<void>] {
   const app = useApp();
   const { language: wanted } = useStore(session.shown);
   const [index, setIndex] = useState(empty);
@@ -34,7 +35,7 @@ export function useIndex(session: Session, revision: string): [Index, () => Prom
     for (let attempt = 1; load === loads.current; attempt++) {
       let language = "";
       try {
-        const original = await session.api.recorded();
+        const original = (load === 1 && (await requested)) || (await session.api.recorded());
         language = matchLanguage(original.languages, session.shown.value.language);
         const recorded = language ? await session.api.recorded(language) : original;
         if (load === loads.current)

@@ -39,6 +39,7 @@ import { DownloadLink, ShareSheet } from "./share.tsx";
 interface Props {
   session: Session;
   view: View;
+  index: Promise<Recorded | undefined> | undefined; // the first request for the recording's index, if it has been sent
   owns: boolean;
   speaks: boolean; // the user has consented to the recording
   deleted: () => void;
@@ -46,12 +47,13 @@ interface Props {
 }
 
 /** Replay is the page of an ended room that has a recording. */
-export function Replay({ session, view, owns, speaks, deleted, children }: Props): JSX.Element {
+export function Replay({ session, view, index, owns, speaks, deleted, children }: Props): JSX.Element {
   const app = useApp();
   const [withdrawn, setWithdrawn] = useState(false);
   const [{ recorded, original, language, failure, edition }, reload] = useIndex(
     session,
     JSON.stringify([withdrawn, view.recording?.cuts, view.recording?.agreed]),
+    index,
   );
   const [mode, open] = useState<Mode>(null);
   const [busy, run] = useBusy();
