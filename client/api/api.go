@@ -73,10 +73,13 @@ func (c *Client) At(base string) *Client {
 
 // Anonymous returns a client for the node at base that shares c's connections but sends no token.
 func (c *Client) Anonymous(base string) *Client {
-	other := New(base, &http.Client{Transport: c.http.Transport})
+	other := New(base, c.HTTP())
 	other.Network = c.Network
 	return other
 }
+
+// HTTP returns an HTTP client that shares c's connections and its guard. It adds no token.
+func (c *Client) HTTP() *http.Client { return &http.Client{Transport: c.http.Transport} }
 
 // Edges lists the nodes that serve a room. The node that is probably best for this client comes first.
 func (c *Client) Edges(ctx context.Context, id rotunda.RoomID) (edges []Edge, err error) {

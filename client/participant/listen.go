@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -106,6 +107,11 @@ const receivedMax = int(sink.BacklogMax / rotunda.FrameDuration)
 // listen receives the room's audio until ctx, the duration or the room ends. It returns the last node used.
 func (l *listener) listen(ctx context.Context, duration time.Duration, p Placement) (node string, err error) {
 	l.placement, l.updates, l.sessions = p, newUpdates(), 1
+	listing, stopListing := context.WithCancel(ctx)
+	var listed sync.WaitGroup
+	defer listed.Wait()
+	defer stopListing()
+	listed.Go(func() { l.edges, _ = l.Edges(listing, l.room) }) // on error, only this node is known
 	waits, entered := appear(ctx, l.Client, l.room)
 	first, err := openFirst(ctx, l.Client, l.room, p.Pin, l.log, func(a attempt) (*playback, error) { return openInTurn(ctx, l.log, a, l.open, waits) })
 	entered()
@@ -115,10 +121,13 @@ func (l *listener) listen(ctx context.Context, duration time.Duration, p Placeme
 	l.route = route{bases: []string{first.at.Base}, pinned: p.Pin}
 	l.finder = newFinder(l.Client, l.room, p, first.at.Base)
 	defer l.finder.start(ctx)()
-	if edges, err := first.at.Edges(ctx, l.room); err == nil { // on error, only this node is known
-		l.edges = edges
-		l.route.learn(basesOf(edges))
+	if first.at.Base != l.Base {
+		stopListing()
 	}
+	if listed.Wait(); first.at.Base != l.Base || l.edges == nil {
+		l.edges, _ = first.at.Edges(ctx, l.room)
+	}
+	l.route.learn(basesOf(l.edges))
 	l.log.Info("listening", "room", l.room, "title", first.title, "node", l.nodeName(first))
 	if l.rewind > 0 { // live packets are queued meanwhile
 		if err := rewind(ctx, first.at, l.room, l.language, l.rewind, l.sink); err != nil {

@@ -2,6 +2,7 @@ package participant
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -47,50 +48,84 @@ func (l *listener) removed(v room.View) bool {
 // open opens a session. It fails with errEnded if the room has ended, and with errRemoved if a host removed the
 // listener.
 func (l *listener) open(ctx context.Context, a attempt) (*playback, error) {
-	at, query := l.Client.At(a.base), a.query
+	at := l.Client.At(a.base)
 	dctx, cancel := context.WithTimeout(ctx, a.within)
 	defer cancel()
-	v, err := at.Room(dctx, l.room)
-	switch {
-	case err != nil:
-		return nil, err
-	case v.State == room.Ended:
-		return nil, errEnded
-	case l.removed(v):
-		return nil, errRemoved
-	}
-	select {
-	case l.pass = <-l.updates.passes:
-	default:
-	}
-	if l.pass != "" {
-		query.Set("pass", l.pass)
-	}
-	if l.language != "" {
-		// The first session reports an unknown language. Later ones continue with the floor if the channel was removed.
-		if !l.opened || hasChannel(v, l.language) {
-			query.Set("lang", l.language)
+	var h *playback
+	var v room.View
+	var err error
+	if l.removal.Load() == nil { // the first offer does not depend on the room's state
+		var read sync.WaitGroup
+		var readErr error
+		read.Go(func() {
+			if v, readErr = l.readRoom(dctx, at); readErr != nil {
+				cancel()
+			}
+		})
+		h, err = l.dial(dctx, at, a, l.language)
+		read.Wait()
+		err = cmp.Or(readErr, err)
+	} else if v, err = l.readRoom(dctx, at); err == nil {
+		language := l.language
+		if l.opened && !hasChannel(v, language) { // only the first session reports an unknown language
+			language = ""
 		}
+		h, err = l.dial(dctx, at, a, language)
 	}
-	whep := at.URL(withQuery(api.RoomPath(l.room, "/whep"), query))
-	h := &playback{at: at, title: v.Title, packets: make(chan rtc.Received, receivedMax), since: time.Now()}
-	h.player, err = rtc.DialPlayer(dctx, rtc.ClientConfig{URL: whep, Token: at.Token(), Guard: at.Guard, Network: at.Network, Logger: l.log, MediaTimeout: a.media}, func(r rtc.Received) {
-		r.Payload = bytes.Clone(r.Payload) // the payload outlives this call
-		wait.TrySend(h.packets, r)
-	})
+	if err == nil {
+		err = checkPin(a.query, a.base, h.player.NodeURL())
+	}
 	if err != nil {
+		if h != nil {
+			_ = h.player.Close(ctx) // on failure, the node times the session out
+		}
 		return nil, err
 	}
-	if err := checkPin(query, a.base, h.player.NodeURL()); err != nil {
-		return nil, errors.Join(err, h.player.Close(dctx))
-	}
-	h.at = at.At(originOf(h.player.NodeURL())) // the node may have redirected the session
-	l.opened = true
+	h.title, l.opened = v.Title, true
 	fctx, stop := context.WithCancel(ctx)
 	h.stop = stop
 	h.feeds.Go(func() { l.updates.follow(fctx, h.at, l.room) }) // the feed carries room state, not audio
 	h.feeds.Go(func() { l.updates.relist(fctx, h.at, l.room) })
 	return h, nil
+}
+
+// readRoom returns the room's state, or errEnded or errRemoved.
+func (l *listener) readRoom(ctx context.Context, at *api.Client) (room.View, error) {
+	v, err := at.Room(ctx, l.room)
+	switch {
+	case err != nil:
+		return v, err
+	case v.State == room.Ended:
+		return v, errEnded
+	case l.removed(v):
+		return v, errRemoved
+	}
+	return v, nil
+}
+
+// dial connects a session. Its offer uses an open HTTP connection of at, if there is one.
+func (l *listener) dial(ctx context.Context, at *api.Client, a attempt, language string) (*playback, error) {
+	select {
+	case l.pass = <-l.updates.passes:
+	default:
+	}
+	if l.pass != "" {
+		a.query.Set("pass", l.pass)
+	}
+	if language != "" {
+		a.query.Set("lang", language)
+	}
+	whep := at.URL(withQuery(api.RoomPath(l.room, "/whep"), a.query))
+	cfg := rtc.ClientConfig{URL: whep, Token: at.Token(), HTTP: at.HTTP(), Network: at.Network, Logger: l.log, MediaTimeout: a.media}
+	packets, since := make(chan rtc.Received, receivedMax), time.Now()
+	player, err := rtc.DialPlayer(ctx, cfg, func(r rtc.Received) {
+		r.Payload = bytes.Clone(r.Payload) // the payload outlives this call
+		wait.TrySend(packets, r)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &playback{at: at.At(originOf(player.NodeURL())), player: player, packets: packets, since: since}, nil // the node may have redirected the session
 }
 
 // hasChannel reports whether a room has an interpretation channel for a language.
