@@ -90,6 +90,12 @@ sound: build packages interop ## Measure speech quality and delay in real browse
 	cd tools && $(GO) build -o ../bin/emulink ./sound/emulink
 	'$(PESQ)/bin/python' -B tools/sound/measure.py
 
+.PHONY: waits
+waits: build packages interop ## Time the first audio over a long path (10 minutes, as root); tools/sound/waits.mjs lists the options
+	cd tools && $(GO) build -o ../bin/emulink ./sound/emulink
+	work=$$(mktemp -d) && trap 'rm -rf "$$work"' EXIT && \
+	  HTTPS=$${HTTPS:-1} SESSION_SECONDS=3600 unshare --net --pid --kill-child --mount-proc tools/sound/session waits.mjs "$$work" ''
+
 SOAKTIME ?= 30m
 soak: build ## Run one room for SOAKTIME and check for leaks
 	cd tools && SOAKTIME=$(SOAKTIME) $(GO) run ./figures soak

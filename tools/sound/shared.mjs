@@ -1,17 +1,26 @@
 // Browsers, rooms and the emulated path, for the scripts that session runs.
 import { execFileSync, spawn } from "node:child_process";
-import { appendFileSync, openSync } from "node:fs";
+import { createHash, X509Certificate } from "node:crypto";
+import { appendFileSync, openSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { cpus } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const puppeteer = createRequire(new URL("../interop/", import.meta.url))("puppeteer-core");
-const node = "http://192.0.2.1:8080";
+const secure = process.env.HTTPS === "1";
+export const node = `${secure ? "https" : "http"}://192.0.2.1:8080`;
 export const [work, chromium, path] = process.argv.slice(2);
 
-/** @param {string} settings emulink's settings in addition to the delay; WAY stands for the direction */
-export function setPath(settings) {
-  for (const way of ["up", "down"]) appendFileSync(`${work}/link`, `${way} delay=40 ${settings.replace("WAY", way)}\n`);
+/** @param {string} settings emulink's settings in addition to the delay; WAY stands for the direction @param {number} [roundTripMs] */
+export function setPath(settings, roundTripMs = 80) {
+  for (const way of ["up", "down"]) appendFileSync(`${work}/link`, `${way} delay=${roundTripMs / 2} ${settings.replace("WAY", way)}\n`);
+}
+
+/** trustFlag returns the flag that makes the node a secure origin for Chromium. */
+function trustFlag() {
+  if (!secure) return `--unsafely-treat-insecure-origin-as-secure=${node}`;
+  const key = new X509Certificate(readFileSync(`${work}/node.crt`)).publicKey.export({ type: "spki", format: "der" });
+  return `--ignore-certificate-errors-spki-list=${createHash("sha256").update(key).digest("base64")}`;
 }
 
 /** @param {string} executablePath @param {string} sink @param {string} source @param {string[]} [flags] */
@@ -19,17 +28,17 @@ export function launch(executablePath, sink, source, flags = []) {
   const args = ["--no-sandbox", "--disable-background-networking", "--autoplay-policy=no-user-gesture-required", "--use-fake-ui-for-media-stream"];
   return puppeteer.launch({
     executablePath,
-    args: [...args, `--unsafely-treat-insecure-origin-as-secure=${node}`, ...flags],
+    args: [...args, trustFlag(), ...flags],
     pipe: true,
     ignoreDefaultArgs: ["--mute-audio"],
     env: { ...process.env, PULSE_SINK: sink, PULSE_SOURCE: source },
   });
 }
 
-/** @param {string} route @param {string} token @param {object} [body] makes the request a POST */
-export async function request(route, token, body) {
+/** @param {string} route @param {string} token @param {object} [body] makes the request a POST @param {string} [method] */
+export async function request(route, token, body, method = body ? "POST" : "GET") {
   const headers = { "content-type": "application/json", ...(token && { authorization: `Bearer ${token}` }) };
-  const response = await fetch(node + route, { method: body ? "POST" : "GET", headers, body: JSON.stringify(body) });
+  const response = await fetch(node + route, { method, headers, body: JSON.stringify(body) });
   if (!response.ok) throw new Error(`${route}: ${response.status} ${await response.text()}`);
   return response;
 }
@@ -43,10 +52,13 @@ export async function open(browser, prepare) {
   return page;
 }
 
-/** waitUntilIdle returns after a quiet second. Chromium builds its own interface for each new window, which occupies two cores for ten seconds. */
-export async function waitUntilIdle() {
+/**
+ * waitUntilIdle returns after a quiet second. Chromium builds its own interface for each new window, which occupies two cores for ten seconds.
+ * @param {number} [seconds] how long it waits at most
+ */
+export async function waitUntilIdle(seconds = 60) {
   const busyMs = () => cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys, 0);
-  for (let i = 0; i < 60; i++) {
+  for (let i = 0; i < seconds; i++) {
     const before = busyMs();
     await sleep(1000);
     if (busyMs() - before < 300) return;
