@@ -55,6 +55,11 @@ describe("the state of the mesh", () => {
     );
   });
 
+  test("a drained control node is stopped, also after the mesh has given it up", () => {
+    const stopped = node("eu1", [], { state: "dead", health: "warning", stopped: true });
+    assert.deepEqual([stopped.status, stopped.tone], ["Stopped", "warn"]);
+  });
+
   test("a missing node has no load, and does not make the network look broken", () => {
     const missing = node("eu1", [], { state: "dead" });
     assert.deepEqual([missing.status, missing.tone, missing.listeners], ["Missing", "bad", 0]);

@@ -111,7 +111,7 @@ func (a *routes) adminHandlers() []admin.Handler {
 			if err := user.Valid(); err != nil {
 				return BanResult{}, fmt.Errorf("%w: %v", room.ErrInvalid, err)
 			}
-			err := a.ban(r.Context(), user, in.Reason)
+			err := a.ban(r.Context(), user, in.Reason, "")
 			return BanResult{User: user, Name: a.nameOf(r.Context(), user), Banned: true}, err
 		}),
 		AdminUnban.Handle(func(r *http.Request, _ admin.None) (BanResult, error) {

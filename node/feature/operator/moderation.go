@@ -17,6 +17,7 @@ import (
 	"rotunda/control/audit"
 	"rotunda/control/people"
 	"rotunda/control/room"
+	"rotunda/control/sanitize"
 )
 
 type (
@@ -82,7 +83,11 @@ type (
 	}
 	banCall struct {
 		User rotunda.UserID `path:"user" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]+$" example:"g_7h2k9m4p" doc:"The user ID."`
-		Body *api.ReasonBody
+		Body *banBody
+	}
+	banBody struct {
+		api.ReasonBody
+		Name string `json:"name,omitempty" maxLength:"256" example:"Eve" doc:"The name for the list of bans and the audit log, if the user has no stored one."`
 	}
 	revokeBody struct {
 		Token   string         `json:"token,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]*$" example:"4PT7VJ2X" doc:"The jti of the token to revoke. Set either token or user."`
@@ -117,7 +122,8 @@ func (a *routes) register() {
 		NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
 		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *banCall) (*api.EmptyResponse, error) {
-		return &api.EmptyResponse{}, a.ban(ctx, in.User, in.Body.Text())
+		body := cmp.Or(in.Body, &banBody{})
+		return &api.EmptyResponse{}, a.ban(ctx, in.User, body.Reason, body.Name)
 	})
 	api.Register(a, api.Operation{
 		ID: "unbanEverywhere", Method: http.MethodDelete, Path: root + "/bans/{user}", Tag: tag, Summary: "Lift a mesh-wide ban",
@@ -272,13 +278,14 @@ func (a *routes) bansOf(ctx context.Context, bans []people.BannedUser) []Ban {
 // ban bans a user from the mesh and transfers the rooms that they host. Their sessions end because every node rejects
 // their tokens (people.Store.Changed), and RemoveBanned removes them, their pins and their scheduled rooms.
 // No room gets a ban of its own, which would outlast this one.
-func (a *routes) ban(ctx context.Context, user rotunda.UserID, reason string) error {
+// name applies if the user's name is not stored. A listener's name is lost when the ban ends their sessions.
+func (a *routes) ban(ctx context.Context, user rotunda.UserID, reason, name string) error {
 	by := api.ClaimsOf(ctx).User
 	if user == by {
 		return fmt.Errorf("you cannot ban yourself: %w", room.ErrInvalid)
 	}
 	err := a.cfg.People.Ban(ctx, by, user, reason) // first, because looking up the name may wait for the log
-	e := audit.Entry{Action: "banEverywhere", User: user, UserName: a.nameOf(ctx, user), Detail: reason}
+	e := audit.Entry{Action: "banEverywhere", User: user, UserName: cmp.Or(a.nameOf(ctx, user), sanitize.Name(name)), Detail: reason}
 	if err := a.Audited(ctx, e, err); err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/api/apitest"
+	"rotunda/control/audit"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 	"rotunda/node/feature/featuretest"
@@ -217,6 +218,25 @@ func TestLiftedBanLeavesNoRoomBan(t *testing.T) {
 	if a := n.Want(404, "DELETE", "/v1/operator/bans/ada", olga, ""); !strings.Contains(fmt.Sprint(a.Body["detail"]), "ada is not banned") {
 		t.Errorf("lifting the ban again: got %s", a.Raw)
 	}
+}
+
+// A listener's name is stored nowhere, so the ban keeps the one that the operator has found.
+func TestBanKeepsAListenersName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := new(eventlog.Memory)
+		entries := audit.New(audit.Config{Log: log, Node: "us-east-1"})
+		go func() { _ = entries.Run(t.Context()) }()
+		n := featuretest.NewNode(t, "us-east-1", log, func(c *api.Config) { c.Audit, c.Extensions = entries, []api.Extension{new(routes).extension()} })
+		olga := apitest.Operator(t)
+		synctest.Wait()
+		n.Want(204, "PUT", "/v1/operator/bans/g_1", olga, `{"reason":"Spam.","name":" Eve "}`)
+		synctest.Wait()
+		for path, field := range map[string][2]string{"bans": {"bans", "name"}, "audit": {"entries", "userName"}, "users?q=eve": {"users", "name"}} {
+			if list := n.Want(200, "GET", "/v1/operator/"+path, olga, "").Body[field[0]].([]any); len(list) != 1 || apitest.At(list[0], field[1]) != "Eve" {
+				t.Errorf("%s: got %v, want Eve", path, list)
+			}
+		}
+	})
 }
 
 func TestFindUsers(t *testing.T) {

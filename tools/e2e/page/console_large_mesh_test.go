@@ -219,5 +219,15 @@ func TestConsoleReportScreens(t *testing.T) {
 	olga.confirm("Ban the user")
 	cyd.Call("GET", "/v1/reports", "", http.StatusForbidden, nil)
 	olga.sees("Ada Lovelace")
+
+	// Eve only listens, so nothing but her session has her name.
+	eve := e2e.NewCaller(t, node, "Eve")
+	eve.Follow(e2e.NewCaller(t, node, "Dan").Room("Tides"))
+	olga.press("Ban a user")
+	olga.fill("Name or user ID", "eve")
+	olga.press("Find")
+	olga.press("Ban Eve")
+	olga.confirm("Ban the user")
+	olga.holds(`[...document.querySelectorAll("tbody bdi")].some((e) => e.textContent === "Eve")`)
 	olga.checkConsole("bans")
 }

@@ -51,6 +51,11 @@ func TestConsoleRooms(t *testing.T) {
 		row.cells[1].textContent.endsWith("ms") && row.cells[2].textContent.endsWith("%"))`, e2e.Patience)
 	olga.unbroken()
 	olga.checkConsole("room")
+	olga.run(`(a => (window.testStream = a.currentSrc, a.pause(), true))(document.querySelector("audio"))`)
+	olga.sees("Paused.")
+	olga.run(`(document.querySelector("audio").play().catch(() => {}), true)`)
+	olga.until("is live again, on a new stream", `(a => ![testStream, ""].includes(a.currentSrc) && a.currentTime > 0 && !a.paused)(document.querySelector("audio"))`, e2e.Patience)
+	olga.sees("You are listening")
 	olga.press("Stop listening")
 	olga.run(`document.querySelector("audio") === null`)
 	olga.press("Mesh")
@@ -119,6 +124,9 @@ func TestConsoleNodes(t *testing.T) {
 	olga.press("Drain…")
 	olga.confirm("Drain the node")
 	e2e.Until(t, "the drained node has stopped", func() bool { return mesh.Ended(t, 2) })
+	olga.until("sees it stopped, and not missing", `document.body.textContent.includes("Node ap-south-1 in ap-south is stopped")`, time.Minute)
+	olga.doesNotSee("Missing")
+	olga.checkConsole("stopped")
 }
 
 // TestConsoleSignIn checks each way to sign in, and each reason why a token is refused.

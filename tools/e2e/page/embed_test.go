@@ -22,6 +22,8 @@ import (
 type blog struct {
 	url    string
 	embeds map[string]string // HTML that embeds the room, by URL path
+	host   *e2e.Caller
+	room   string
 }
 
 func startBlog(t *testing.T, mesh *e2e.Mesh) blog {
@@ -51,7 +53,7 @@ func startBlog(t *testing.T, mesh *e2e.Mesh) blog {
 		fmt.Fprintf(w, `<!doctype html><title>A blog</title><link rel="icon" href="data:," /><script>addEventListener("message", (e) => (window.told = e.data))</script>%s`, ways[r.URL.Path])
 	}))
 	t.Cleanup(site.Close)
-	return blog{site.URL, ways}
+	return blog{site.URL, ways, ada, room}
 }
 
 // A third-party page embeds a room in each of the three supported ways. One of them is a sandboxed frame without an
@@ -60,6 +62,11 @@ func TestEmbeddedPlayer(t *testing.T) {
 	mesh := e2e.StartMesh(t)
 	site := startBlog(t, mesh)
 	p := openBrowser(t, "a reader", bobsVoice.record(t))
+	p.open(site.url + "/frame")
+	const status = `document.querySelector("[role=status]")?.textContent`
+	p.untilInFrame("the idle player has the count", status+`.includes("On stage: 1")`)
+	stage(e2e.NewCaller(t, mesh.URLs[0], "Bob"), site.host, site.room)
+	p.untilInFrame("the idle player follows the count", `(document.dispatchEvent(new Event("visibilitychange")), `+status+`.includes("On stage: 2"))`)
 	for way := range site.embeds {
 		p.open(site.url + way)
 		p.untilInFrame(way+": the title is there", `document.querySelector("h1")?.textContent === "In another page"`)

@@ -17,7 +17,7 @@ export function FindUserDialog({ close }: { close: () => void }): JSX.Element {
   const [draft, setDraft] = useState("");
   const [result, setResult] = useState<{ text: string; users?: KnownUser[]; status: string }>();
   const [chosen, choose] = useState<{ user: KnownUser; unknown: boolean }>();
-  if (chosen) return <BanDialog {...chosen} close={close} />;
+  if (chosen) return <BanDialog {...chosen} found close={close} />;
   const text = userSearch(draft);
   const find = async (event: Event) => {
     event.preventDefault();

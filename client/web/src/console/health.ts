@@ -28,13 +28,15 @@ export function viewOf(node: MeshNode): NodeView {
   return { ...node, ...(running ? {} : { listeners: 0, speakers: 0, load: 0 }), running, status: statusOf(node), tone: toneOf(node) };
 }
 
-function toneOf({ state, health }: MeshNode): Tone {
+function toneOf({ state, health, stopped }: MeshNode): Tone {
+  if (state === "dead" && stopped && health !== "critical") return "warn";
   if (state === "dead" || health === "critical") return "bad";
   if (state === "draining" || state === "left") return "idle";
   return health === "warning" || state === "suspect" ? "warn" : "good";
 }
 
 function statusOf(node: MeshNode): string {
+  if (node.stopped) return "Stopped";
   if (node.state !== "alive") return { dead: "Missing", left: "Stopped", suspect: "Not responding", draining: "Draining" }[node.state];
   if (node.silent) return "No audio";
   if (node.isolated) return "Isolated";

@@ -69,7 +69,7 @@ function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
   const nodes = mesh.nodes.map(viewOf).sort((a, b) => byName(a.id, b.id));
   const regions = [...new Set(nodes.map((node) => node.region))].sort(byName);
   const region = regions.includes(chosen) ? chosen : "";
-  const expected = nodes.filter((node) => node.state !== "left");
+  const expected = nodes.filter((node) => node.state !== "left" && !node.stopped);
   const up = expected.filter((node) => node.running).length;
   const silent = nodes.reduce((total, node) => total + (node.running ? (node.silent ?? 0) : 0), 0);
   const listed = nodes.filter((node) => (region === "" || node.region === region) && matches(query, node.id, node.region, node.status));

@@ -34,14 +34,29 @@ export function BanButton({ user, open }: { user: KnownUser; open: () => void })
   );
 }
 
-/** BanDialog bans a user from the mesh. unknown marks an ID that no known user has. */
-export function BanDialog({ user, unknown, report, close }: { user: KnownUser; unknown?: boolean; report?: Report; close: () => void }): JSX.Element {
+/**
+ * BanDialog bans a user from the mesh. unknown marks an ID that no known user has. found marks a result of the search, whose name goes into
+ * the audit log. Other names may come from a room that is restricted to regions, and must stay there.
+ */
+export function BanDialog({
+  user,
+  unknown,
+  found,
+  report,
+  close,
+}: {
+  user: KnownUser;
+  unknown?: boolean;
+  found?: boolean;
+  report?: Report;
+  close: () => void;
+}): JSX.Element {
   const { api } = useSession();
   const blank = () => ({ reason: report?.reason ?? "", answer: "Thank you. We have banned this user." });
   const [{ reason, answer }, change, discard] = useDraft(`ban ${user.user} ${report?.id}`, blank);
   const name = user.name || user.user;
   const run = async () => {
-    await api.ban(user.user, reason.trim());
+    await api.ban(user.user, reason.trim(), found ? user.name : "");
     return answerAfter(`${unknown ? "The unknown ID " : ""}${marked(name)} is banned`, api, report, answer);
   };
   return (

@@ -42,7 +42,7 @@ export function NodeDialog({ node, mesh, close }: Props): JSX.Element {
           Status: <Badge tone={node.tone}>{node.status}</Badge>,
           Region: node.region,
           Role: roleOf(node),
-          "Went missing": node.missingSince && <Time at={node.missingSince} />,
+          [node.stopped ? "Stopped" : "Went missing"]: node.missingSince && <Time at={node.missingSince} />,
           ...(node.running && load),
           Version: node.version,
         }}

@@ -52,6 +52,7 @@ export interface MeshNode {
   edge?: boolean;
   ephemeral?: boolean;
   missingSince?: string;
+  stopped?: boolean;
   startedAt?: string;
   drainUntil?: string;
   links: MeshLink[];
@@ -270,7 +271,7 @@ export class OperatorApi {
   takeDown = (room: string, reason: string): Promise<void> => this.#callInRegion(room, "POST", `/rooms/${segment(room)}/takedown`, { reason });
   findUsers = (q: string): Promise<Schema<"UsersBody">> => this.#call("GET", `/users${query({ q })}`);
   bans = (cursor: string): Promise<Page<Ban>> => this.#page(`/bans${query({ cursor })}`, "bans");
-  ban = (user: string, reason: string): Promise<void> => this.#call("PUT", `/bans/${segment(user)}`, { reason });
+  ban = (user: string, reason: string, name = ""): Promise<void> => this.#call("PUT", `/bans/${segment(user)}`, { reason, ...(name && { name }) });
   unban = (user: string): Promise<void> => this.#call("DELETE", `/bans/${segment(user)}`);
 
   webhooks = async (): Promise<Webhook[]> => (await this.#call<{ webhooks: Webhook[] }>("GET", "/webhooks")).webhooks;

@@ -44,7 +44,7 @@ const subjects: Partial<Record<News["is"], string>> = {
 };
 
 /** How often the page of a banned user asks whether the ban has been lifted. */
-const banCheckMs = 10_000;
+const banCheckMs = 3_000;
 
 /** Room is one room, from the first look to the last word. */
 export function Room({ room }: { room: string }): JSX.Element {
@@ -329,7 +329,7 @@ function useLiftedBan(room: string, banned: boolean): void {
         await app.api.events(room, "", AbortSignal.timeout(2_000));
         app.note(text.gone.unbanned);
       } catch (error) {
-        if (!(error instanceof Problem && error.status === 404)) return; // a ban ends a private room's link, so its user then needs a new one
+        if (!(error instanceof Problem && error.status === 404)) return; // 404: the link to a private room was revoked
       }
       app.state.set({ visit: app.state.value.visit + 1 });
     };
