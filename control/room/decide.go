@@ -283,7 +283,7 @@ func (c Edit) decide(d *draft) error {
 	}
 	before := d.Details.Mode
 	if len(next.changed(d.Details)) > 0 {
-		if next.Policy.FloorLock {
+		if d.locksFloor(next) {
 			d.clearFloor()
 		}
 		d.emit(editEvent(d.Details, next))

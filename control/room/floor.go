@@ -27,7 +27,7 @@ func (s *State) Floor() rotunda.UserID {
 // locksFloor reports whether only one microphone may be open under the given details. The lock of the mode Rotating serves its turns, so it
 // does not apply while they are stopped.
 func (s *State) locksFloor(details Details) bool {
-	stopped := s.Phase == Live && s.Details.Mode == Rotating && details.Mode == Rotating && s.Rotation.Turn == 0
+	stopped := s.Phase != Scheduled && s.Details.Mode == Rotating && details.Mode == Rotating && s.Rotation.Turn == 0
 	return details.Policy.FloorLock && !stopped
 }
 

@@ -16,7 +16,7 @@ const (
 	warnUsual Seconds = 10 // before the end, where nothing else is said; at most half a turn
 )
 
-// turnGrace is how long a speaker who is away keeps their turn. It covers a reload or a move to another node.
+// turnGrace is how long a disconnected speaker keeps their turn. It covers a reload or a move to another node.
 const turnGrace = 10 * time.Second
 
 // Rotation is how the people in the queue take turns, each in order and for the same time. Its zero value is none.

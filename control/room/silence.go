@@ -2,6 +2,7 @@ package room
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"rotunda"
@@ -43,6 +44,25 @@ func (s *State) Raided() bool { return !s.RaidSince.IsZero() }
 func (s *State) Silenced(u rotunda.UserID) bool {
 	p := s.stage[u]
 	return s.voices[u].silenced || s.Raided() && p.Role == rotunda.Speaker && !p.Trusted
+}
+
+// viewSilenced adds the silenced listeners that a reader may see.
+func (s *State) viewSilenced(v *View, reader rotunda.UserID) {
+	voices := s.voices
+	if reader != WebhookReader && !s.Moderates(reader) {
+		voices = only(voices, reader)
+	}
+	for u, voice := range voices {
+		if voice.silenced && !s.Role(u).OnStage() {
+			v.Silenced = append(v.Silenced, u)
+		}
+	}
+	slices.Sort(v.Silenced)
+}
+
+// silencedListener reports whether u is silenced and not on stage.
+func (s *State) silencedListener(u rotunda.UserID) bool {
+	return s.voices[u].silenced && !s.Role(u).OnStage()
 }
 
 // raidExcludes reports whether a raid excludes a guest whose identity was created at guestSince, which is zero for other users. A guest who

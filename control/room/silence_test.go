@@ -216,5 +216,14 @@ func TestSilencedCallerGetsNoTurn(t *testing.T) {
 	s.do("xen", Request{}, EventRequested)
 	s.do("yul", Request{}, EventRequested, EventTurn)
 	s.do("ada", NextTurn{}, EventTurnEnded)
+	for reader, sees := range map[rotunda.UserID]bool{"ada": true, "cole": true, "xen": true, "yul": false, "": false} {
+		if got := s.State.ViewFor(reader).Silenced; (len(got) == 1) != sees {
+			t.Errorf("%q sees the silenced listeners %v", reader, got)
+		}
+	}
+	before := s.State.Clone()
 	s.do("cole", Unsilence{"xen"}, EventUnsilenced, EventTurn)
+	if !s.State.OwnChanged(before, "xen") || len(before.ViewOwn(Reader{User: "xen"}).Silenced) != 1 {
+		t.Error("the listener's own view does not follow the silence")
+	}
 }

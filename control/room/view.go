@@ -68,6 +68,7 @@ type View struct {
 	SpokeSeconds Seconds                           `json:"spokeSeconds" doc:"The total talk time of all speakers, in seconds. Counted only while the room is recorded, or has a listener or several users on stage." example:"1520"`
 
 	Exempted []rotunda.UserID `json:"exempted,omitempty" nullable:"false" doc:"Listeners who will have no loudness ceiling on stage. Hidden from the others."`
+	Silenced []rotunda.UserID `json:"silenced,omitempty" nullable:"false" doc:"Listeners who cannot unmute on stage. Hidden from the others."`
 
 	Raid *ViewRaid `json:"raid,omitempty" doc:"Set while raid protection is on. Requests to speak are then closed, whatever the policy says."`
 

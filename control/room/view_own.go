@@ -16,6 +16,7 @@ type ViewOwn struct {
 	Warnings    map[rotunda.UserID]ViewWarning    `json:"warnings"`
 	Place       int                               `json:"place,omitempty"`
 	Exempted    []rotunda.UserID                  `json:"exempted,omitempty"`
+	Silenced    []rotunda.UserID                  `json:"silenced,omitempty"`
 }
 
 // SeesAs returns the reader whose view u shares. The result is empty if u sees the public view and their ViewOwn, and ManagerReader for a moderator.
@@ -45,7 +46,7 @@ func (s *State) ViewOwn(r Reader) ViewOwn {
 	}
 	own.viewListeners(&v, u)
 	line := s.viewQueue(r, 0)
-	return ViewOwn{line.Requests, v.Removed, v.Invitations, v.Pins, v.Warnings, line.Place, v.Exempted}
+	return ViewOwn{line.Requests, v.Removed, v.Invitations, v.Pins, v.Warnings, line.Place, v.Exempted, v.Silenced}
 }
 
 func only[V any](all map[rotunda.UserID]V, u rotunda.UserID) map[rotunda.UserID]V {
@@ -59,7 +60,8 @@ func only[V any](all map[rotunda.UserID]V, u rotunda.UserID) map[rotunda.UserID]
 func (s *State) OwnChanged(before *State, u rotunda.UserID) bool {
 	invited := s.invited[u]
 	return invited != before.invited[u] || invited.Open && s.Host != before.Host || s.warnings[u] != before.warnings[u] ||
-		s.removed.of(u) != before.removed.of(u) || s.exempted[u] != before.exempted[u] || s.hasOtherPins(before, u) || before.hasOtherPins(s, u)
+		s.removed.of(u) != before.removed.of(u) || s.exempted[u] != before.exempted[u] || s.silencedListener(u) != before.silencedListener(u) ||
+		s.hasOtherPins(before, u) || before.hasOtherPins(s, u)
 }
 
 // hasOtherPins reports whether u has a pin that is missing or different in the state other, and is or was only a proposal.
@@ -72,12 +74,13 @@ func (s *State) hasOtherPins(other *State, u rotunda.UserID) bool {
 	return false
 }
 
-// viewListeners adds the invitations, pins, removals, warnings and exemptions that u may see.
+// viewListeners adds the invitations, pins, removals, warnings, exemptions and silences that u may see.
 func (s *State) viewListeners(v *View, u rotunda.UserID) {
 	moderates := s.Moderates(u)
 	v.Invitations, v.Pins, v.Warnings = map[rotunda.UserID]ViewInvitation{}, map[PinID]ViewPin{}, map[rotunda.UserID]ViewWarning{}
 	s.viewRemoved(v, u)
 	s.viewExempted(v, u)
+	s.viewSilenced(v, u)
 	for who, i := range s.invited {
 		if i.Open && s.seesListener(u, who) {
 			v.Invitations[who] = ViewInvitation{By: s.orHost(i.By), At: i.At}
