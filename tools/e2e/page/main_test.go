@@ -11,8 +11,8 @@ import (
 var long = []string{
 	// `make test` has already run the main path.
 	"TestAHostSpeaksOnOneNodeAndIsHeardOnAnother",
-	// TestCalmPage, TestPageScreens and the other tests' brief checks of each screen.
-	"TestPageLayout", "TestBranding", "TestBotsAreMarked", "TestLostMajorityIsExplained",
+	// TestRandomWalk, TestPageScreens and the other tests' brief checks of each screen.
+	"TestCalmPage", "TestPageStatusChips", "TestPageLayout", "TestBranding", "TestBotsAreMarked", "TestLostMajorityIsExplained",
 	// TestPageHostsEvening, TestPageModeration, TestPageRecurringRoom, TestPageLowersFloorUnderQuietInterpreter and control/room.
 	"TestPageHostTools", "TestPageHostOnPhone", "TestPageModes", "TestPageHandoff", "TestPageModerationReasons", "TestPageScheduledRoom",
 	"TestPageInterpretation", "TestPageLobby", "TestPageMuteIsAlwaysWithinReach",
