@@ -11,6 +11,7 @@ import { minify } from "terser";
 import { wholeFirstLoad } from "./first-load.mjs";
 import { readCatalogue, references, splitLanguages, staticImports } from "./messages.mjs";
 import { target } from "./oldest.mjs";
+import { checkRefusals } from "./refusals.mjs";
 import { onDemandStyles } from "./styles.mjs";
 import { clientTypes } from "./types.mjs";
 
@@ -19,6 +20,8 @@ const dist = path.resolve(process.argv[2] ?? path.join(here, "dist"));
 
 /** The most that the client for other pages may take, compressed. TestPageBudget limits our own page. */
 const clientMax = 35_000;
+
+await checkRefusals();
 
 // Only the default directory is emptied, so a mistyped argument cannot delete anything.
 if (process.argv[2] === undefined) await rm(dist, { recursive: true, force: true });

@@ -14,7 +14,7 @@ import { Writes } from "./client/core/writes.ts";
 import { BackgroundRoom } from "./client/room/background.ts";
 import { withEarlyRequests } from "./client/room/early-requests.ts";
 import { accountPrefix, expired, Identities, requireLogin, signedOutKey } from "./client/room/identity.ts";
-import { keepInvitation, loadInvitation } from "./client/room/invitations.ts";
+import { invitationTo, keepInvitation, loadInvitation, tryInvitation } from "./client/room/invitations.ts";
 import { rememberLanguage } from "./client/room/language-choice.ts";
 import { keepKey, loadKey } from "./client/room/links.ts";
 import type { Lobby } from "./client/room/lobby.ts";
@@ -230,7 +230,7 @@ export class App {
   /** keyTo returns what admits this browser to a private room: the link for speakers while it is in use, or the invitation. */
   #keyTo(room: string): string {
     const { place } = this.state.value;
-    return (place.room === room && place.key) || loadInvitation(room);
+    return place.room === room ? place.key || invitationTo(room, place.invitation) : loadInvitation(room);
   }
 
   /** lastName is what the person was called the last time. */
@@ -266,7 +266,7 @@ export class App {
       location.assign(this.signIn);
       return new Promise(() => undefined); // the page is about to go
     }
-    const guest = await inTurn(() => this.api.guest(name.trim()), () => this.note(text.refused.wait));
+    const guest = await inTurn(() => this.api.guest(name.trim() || name), () => this.note(text.refused.wait));
     this.become(guest);
     return guest;
   }
@@ -452,7 +452,7 @@ export class App {
     if (signIn !== null) history.replaceState(null, "", withoutSignIn(location.href, loadKey(placeOf(location.href).room ?? "")));
     const place = placeOf(location.href);
     if (place.room !== null) keepKey(place.room, place.key); // the way to the accounts and back loses what only this page sees
-    if (place.room !== null && isPrivate(place.room) && (place.invitation || !loadInvitation(place.room))) keepInvitation(place.room, place.invitation || place.key);
+    if (place.room !== null && isPrivate(place.room)) void this.#tryLink(place.room, place.invitation || (loadInvitation(place.room) ? "" : place.key));
     this.raw ||= place.raw;
     if (place.token !== null) {
       history.replaceState(null, "", withoutToken(location.href));
@@ -462,6 +462,13 @@ export class App {
     if (signIn === "cancelled") this.note(text.name.cancelled);
     else if (signIn === "refused") this.note(text.name.refused, true);
     else if (signIn === "done") void this.#signedIn();
+  }
+
+  /** tryLink stores the key of a private room's link. If the node refuses it, the room loads again with the key that has worked before. */
+  async #tryLink(room: string, key: string): Promise<void> {
+    const stranger = new PageApi({ base: () => this.route.base, key: () => key, token: () => undefined }); // a member is admitted with any key
+    const refused = await tryInvitation(room, key, () => stranger.room(room));
+    if (refused && this.state.value.place.room === room) this.state.set({ visit: this.state.value.visit + 1 });
   }
 
   /** signedIn fetches who has come back from the operator's accounts, which the node hands over once. */

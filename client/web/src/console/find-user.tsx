@@ -64,6 +64,7 @@ export function FindUserDialog({ close }: { close: () => void }): JSX.Element {
 }
 
 function FoundUser({ user: { user, name, banned, roomTitle }, choose }: { user: KnownUser; choose: () => void }): JSX.Element {
+  const me = useSession().user.user;
   return (
     <li>
       <div>
@@ -76,6 +77,8 @@ function FoundUser({ user: { user, name, banned, roomTitle }, choose }: { user: 
       </div>
       {banned ? (
         <Badge tone="bad">Banned</Badge>
+      ) : user === me ? (
+        <span class="soft">You cannot ban yourself.</span>
       ) : (
         <button type="button" class="plain slim" onClick={choose}>
           Ban<span class="hidden"> {marked(`${name} ${user}`)}</span>…

@@ -24,7 +24,8 @@ async function answerAfter(done: string, api: OperatorApi, report: Report | unde
   return `${done}, and the report was answered.`;
 }
 
-export function BanButton({ user, open }: { user: KnownUser; open: () => void }): JSX.Element {
+export function BanButton({ user, open }: { user: KnownUser; open: () => void }): JSX.Element | null {
+  if (useSession().user.user === user.user) return null;
   return (
     <button type="button" class="plain danger-words" onClick={open}>
       <span>
