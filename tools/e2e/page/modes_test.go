@@ -86,6 +86,7 @@ func TestPageModes(t *testing.T) {
 	for _, p := range []*page{ada, bob} {
 		p.sees("The next person to ask gets a turn.")
 	}
+	dee.Follow(room) // the turn of a user without a connection ends early
 	dee.Call("POST", "/v1/rooms/"+room+"/requests", "{}", http.StatusOK, nil)
 	ada.sees("Dee has")
 	asks := func() {
