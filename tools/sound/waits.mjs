@@ -143,9 +143,11 @@ const scenes = {
     async stage(room) {
       await asHost(room, "PUT", "/recording/agreement");
       await enter(room, room.token, true);
-      await sleep(10_000); // the length of the recording
+      await sleep(3_000);
+      const begins = new Date().toISOString(); // the trim removes the silence before the buzz
+      await sleep(10_000);
       await asHost(room, "POST", "/end");
-      await asHost(room, "PATCH", "/recording", { access: "link" });
+      await asHost(room, "PATCH", "/recording", { access: "link", begins });
       await request(`/v1/rooms/${room.id}/recording`, room.token); // waits until the file is built
     },
     prepare: (page, room) => openLink(page, room, "button.replay-play"),
