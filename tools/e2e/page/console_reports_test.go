@@ -48,12 +48,13 @@ func (p *page) judgesAReplay(t *testing.T, node string, other *e2e.Caller) {
 	p.sees("We are looking into it.")
 }
 
-// cancelsASeries finds a scheduled room by its link, and cancels it with its series.
+// cancelsASeries finds a scheduled room by its link, and cancels it with its series. A ban then cancels its host's other room.
 func (p *page) cancelsASeries(t *testing.T, node string) {
 	mal := e2e.NewCaller(t, node, "Mal")
 	var room struct{ ID string }
-	mal.Call("POST", "/v1/rooms", `{"title":"Weekly abuse","description":"Every week again.","repeat":{"rule":"weekly","timeZone":"UTC"},"startsAt":"`+
-		time.Now().Add(time.Hour).Format(time.RFC3339)+`"}`, http.StatusCreated, &room)
+	starts := `"startsAt":"` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"`
+	mal.Call("POST", "/v1/rooms", `{"title":"Weekly abuse","description":"Every week again.","repeat":{"rule":"weekly","timeZone":"UTC"},`+starts+`}`,
+		http.StatusCreated, &room)
 	search := func(text string) {
 		p.run(`(field => (field.value = "` + text + `", field.dispatchEvent(new Event("input"))))(document.querySelector(".search"))`)
 	}
@@ -80,4 +81,11 @@ func (p *page) cancelsASeries(t *testing.T, node string) {
 	if mal.Call("GET", "/v1/rooms/"+room.ID+"/next", "", http.StatusOK, &series); series.Next != nil || series.Pending {
 		t.Errorf("the series continues: %+v", series)
 	}
+
+	mal.Call("POST", "/v1/rooms", `{"title":"Once more",`+starts+`}`, http.StatusCreated, &room)
+	p.open(node + "/console#/rooms/" + room.ID)
+	p.sees("This room is scheduled")
+	p.press("Ban Mal")
+	p.confirm("Ban the user")
+	p.sees("This room was cancelled")
 }
