@@ -133,7 +133,7 @@ func TestQuestionFromAskingToChapter(t *testing.T) {
 		p.expect(ada, http.StatusOK, "PATCH", "/recording", `{"access":"link"}`)
 		meshtest.WantText(t, "the recording", p.expect(cyd, http.StatusOK, "GET", "/recording", ""), true, "لماذا")
 		meshtest.WantText(t, "the questions' file", p.expect(ada.At(ap), http.StatusOK, "GET", "/questions.csv", ""), true, "\ufeffquestion,",
-			"\r\n'"+text+",1,answered,,true,")
+			"\r\n\"'"+strings.ReplaceAll(text, `"`, `""`)+"\",1,answered,,true,")
 		meshtest.WantText(t, "the polls' file", p.expect(ada, http.StatusOK, "GET", "/polls.csv", ""), true, "1,Again?,'@yes,1,")
 
 		p.expect(bob, http.StatusNoContent, "DELETE", "/questions/"+q.ID, "")

@@ -243,7 +243,7 @@ export declare class Problem extends Error {
     readonly after: number;
     /** Why somebody is banned, in the host's words; "" where they gave none. */
     readonly reason: string;
-    /** The fault in a text that the user wrote: "too-long", "blank" or "not-a-link". It is "" for other errors. */
+    /** The cause, if the problem type has several, such as "too-long", "floor-taken" or "locked". Otherwise it is "". */
     readonly code: string;
     /** The member of the request's body that is invalid, such as "title", or "". */
     field: string;
@@ -454,6 +454,7 @@ export interface View {
         reactions?: "everyone" | "stage" | "nobody";
         turnSeconds?: number;
         quality?: AudioQuality;
+        floorLock?: boolean;
         loudnessCeiling?: "on" | "off";
     } & AudiencePolicy;
     askers?: string[];
@@ -501,6 +502,8 @@ export interface View {
         at: string;
         ban?: boolean;
     }>>;
+    floor?: string;
+    silenced?: string[];
     exempted?: string[];
     invitations: Record<string, {
         by: string;
@@ -604,6 +607,7 @@ export type News = {
     reason: string;
 } | {
     is: "you-auto-muted";
+    name?: string;
 } | {
     is: "you-invited";
     language?: string;

@@ -1,1 +1,0 @@
-import"./chunk-S4TB25FV.js";

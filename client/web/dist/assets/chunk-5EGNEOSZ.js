@@ -1,1 +1,0 @@
-import{O as d,b as r}from"./chunk-S4TB25FV.js";var t=new Map;d.add(()=>t.clear());function T(e,s){let[i]=r(s),[,n]=r({}),a=()=>t.get(e)??i,o=f=>{t.set(e,{...a(),...f}),n({})},c=()=>{t.delete(e),n({})};return[a(),o,c]}export{T as a};

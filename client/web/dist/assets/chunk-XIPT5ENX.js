@@ -1,1 +1,0 @@
-import{$a as e,Ca as t,Da as n,Ea as o,Ua as l}from"./chunk-S4TB25FV.js";function i(){let p=l();return e("label",{class:"language",children:[e("span",{class:"hidden",children:n.language}),e("select",{value:o,onChange:a=>{p.speak(a.currentTarget.value)},children:Object.entries(t).map(([a,g])=>e("option",{value:a,lang:a,children:g},a))})]})}export{i as a};

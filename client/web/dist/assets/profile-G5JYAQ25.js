@@ -1,1 +1,0 @@
-import{a}from"./chunk-KBXSZHJ5.js";import"./chunk-FAGIDYP5.js";import"./chunk-H4HIF7UY.js";import"./chunk-XZ4IF3JN.js";import"./chunk-BQAKISDG.js";import"./chunk-NR4HIJOU.js";import"./chunk-UTBQ3OEB.js";import"./chunk-TUHYB66O.js";import"./chunk-DVVLXNQJ.js";import"./chunk-S4TB25FV.js";export{a as ProfileSheet};

@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d,p as e}from"./chunk-FAGIDYP5.js";import"./chunk-H4HIF7UY.js";import"./chunk-DVVLXNQJ.js";import"./chunk-S4TB25FV.js";export{c as RecoveryOffer,d as RecoverySheet,e as ReplacedLink,b as hasSavedLink,a as markUnsaved};

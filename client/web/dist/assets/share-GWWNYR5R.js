@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-BQAKISDG.js";import"./chunk-NR4HIJOU.js";import"./chunk-UTBQ3OEB.js";import"./chunk-TUHYB66O.js";import"./chunk-DVVLXNQJ.js";import"./chunk-S4TB25FV.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};

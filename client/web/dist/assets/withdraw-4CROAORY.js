@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-3BXCK3OU.js";import"./chunk-XZ4IF3JN.js";import"./chunk-DVVLXNQJ.js";import"./chunk-S4TB25FV.js";export{b as Withdraw,c as WithdrawAfter,d as WithdrawalPage,a as useCopyWithdrawal};
