@@ -18,6 +18,8 @@ var long = []string{
 	"TestPageInterpretation", "TestPageLobby", "TestPageMuteIsAlwaysWithinReach",
 	// TestPageReplay, TestNothingIsRecordedOrPublishedUnnoticed and node/meshtest/features.
 	"TestRecordAndReplay", "TestPageKeptReplay", "TestPageTranscript",
+	// offers.test.ts, control/room, control/auth/oidc and node/feature/recording.
+	"TestPageTurnsOfferWhatWorks", "TestPageRefusesInSentences", "TestAccountsOnlyOffers",
 	// TestPagePrivateSeries and control/api/routes.
 	"TestPageSeriesLinks",
 	// The web client's unit tests, control/auth/oidc and node/meshtest/access.
