@@ -17,4 +17,4 @@ const (
 )
 
 // ReleaseMin is the oldest release from which a rolling upgrade is supported.
-const ReleaseMin = "0.8.0"
+const ReleaseMin = "0.9.0"

@@ -165,7 +165,7 @@ func (m *Mesh) updateTree(t *tree, s *relay.Stream, changed *totals) {
 func (m *Mesh) neighborsOf(s *relay.Stream) aggregate.Neighbors {
 	add := func(to []aggregate.Neighbor, o relay.Out) []aggregate.Neighbor {
 		if l := m.ports[o.Port]; l != nil && l.Greeted() {
-			return append(to, aggregate.Neighbor{Out: o, Legacy: l.Revision() < wire.RevisionRounds, Suspect: m.core.IsSuspect(o.Port)})
+			return append(to, aggregate.Neighbor{Out: o, Suspect: m.core.IsSuspect(o.Port)})
 		}
 		return to
 	}
@@ -191,10 +191,6 @@ func (m *Mesh) sendAggregate(to relay.Out, msg wire.Message) bool {
 		return l.Part(msg)
 	case wire.Total:
 		return l.Total(msg)
-	case wire.Up:
-		return l.Up(msg)
-	case wire.Down:
-		return l.Down(msg)
 	default:
 		panic("cascade: message is not part of an aggregate")
 	}

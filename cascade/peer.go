@@ -312,14 +312,8 @@ func (h portHandler) Control(msg wire.Message) error {
 	case wire.Part:
 		h.m.receivePart(h.port, msg)
 		return nil
-	case wire.Up:
-		h.m.receivePart(h.port, wire.Part{Alias: msg.Alias, Payload: msg.Payload})
-		return nil
 	case wire.Total:
 		h.m.receiveTotal(h.port, msg)
-		return nil
-	case wire.Down:
-		h.m.receiveTotal(h.port, wire.Total{Alias: msg.Alias, Payload: msg.Payload})
 		return nil
 	case wire.Ask:
 		h.m.asked(h.port, msg, time.Now())

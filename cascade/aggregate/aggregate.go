@@ -11,9 +11,6 @@
 // A round lasts for as long as no node loses its parent. A new one costs about two messages per subscription, and no message
 // grows with the number of nodes.
 //
-// Nodes of a link revision below wire.RevisionRounds have no rounds. Their parts, and those of nodes that can only reach the
-// origin through them, belong to round 0. They are merged in every round, so the invariant does not cover them.
-//
 // A Tree is not safe for concurrent use. Payloads are never modified.
 package aggregate
 
@@ -43,7 +40,6 @@ const (
 // Neighbor is the other end of a subscription.
 type Neighbor struct {
 	Out     relay.Out
-	Legacy  bool // it has no rounds
 	Suspect bool // its link has been silent
 }
 
@@ -78,7 +74,6 @@ type Tree struct {
 	round  uint64    // the newest round that this node has joined
 	wanted uint64    // the highest round that this node or one below it has requested
 	parent relay.Out // zero: none
-	legacy bool      // the path through parent has no rounds
 
 	own    []byte
 	stale  bool  // own, a part or the round has changed since the last Batch
@@ -140,13 +135,13 @@ func (t *Tree) downstream(o relay.Out) *downstream {
 
 // Completed reports whether the last answer to the round has arrived, and has not been merged yet.
 func (t *Tree) Completed() bool {
-	return t.round > 0 && !t.legacy && !(t.merged.round == t.round && t.merged.complete) && t.answered()
+	return t.round > 0 && !(t.merged.round == t.round && t.merged.complete) && t.answered()
 }
 
 // answered reports whether all downstream neighbors that can be expected to answer the round have done so.
 func (t *Tree) answered() bool {
 	for _, d := range t.below {
-		if !d.Legacy && !d.Suspect && d.departed.IsZero() && (d.part.Round < t.round || d.part.Round == t.round && !d.part.Complete) {
+		if !d.Suspect && d.departed.IsZero() && (d.part.Round < t.round || d.part.Round == t.round && !d.part.Complete) {
 			return false
 		}
 	}
@@ -172,7 +167,7 @@ func (t *Tree) Batch() (b Batch, ok bool) {
 		b.Parts = append(b.Parts, t.own)
 	}
 	for _, o := range slices.SortedFunc(maps.Keys(t.below), compareOuts) {
-		if p := t.below[o].part; len(p.Payload) > 0 && (p.Round == t.round || p.Round == 0) {
+		if p := t.below[o].part; len(p.Payload) > 0 && p.Round == t.round {
 			b.Parts = append(b.Parts, p.Payload)
 		}
 	}
@@ -192,7 +187,8 @@ func (t *Tree) Merged(b Batch, sum []byte) {
 // Update adapts to the neighbors, and sends them what they lack. It reports whether the total has changed.
 func (t *Tree) Update(now time.Time, n Neighbors, send Sender) (changed bool) {
 	t.setNeighbors(now, n)
-	round, legacy, total := t.round, t.legacy, []byte(nil)
+	round := t.round
+	var total []byte
 	if n.Origin {
 		total = t.lead(now)
 	} else {
@@ -202,7 +198,7 @@ func (t *Tree) Update(now time.Time, n Neighbors, send Sender) (changed bool) {
 		t.total = total
 	}
 	t.stale = t.stale || round != t.round
-	if changed || round != t.round || legacy != t.legacy {
+	if changed || round != t.round {
 		t.version++
 	}
 	for _, u := range n.Up {
@@ -258,25 +254,17 @@ func (t *Tree) follow(up []Neighbor) (total []byte) {
 		if u := t.above[n.Out]; u.total != nil && u.total.Round > 0 {
 			alternative = alternative || !n.Suspect
 			if u.total.Round > t.round {
-				t.round, t.parent, t.legacy = u.total.Round, n.Out, false
+				t.round, t.parent = u.total.Round, n.Out
 			}
 		}
 	}
-	if p := t.above[t.parent]; p != nil && !t.legacy && p.total.Round == t.round {
+	if p := t.above[t.parent]; p != nil && p.total.Round == t.round {
 		if p.Suspect && alternative {
 			t.wanted = max(t.wanted, t.round+1)
 		}
 		return p.total.Payload
 	}
 	t.parent, t.wanted = relay.Out{}, max(t.wanted, t.round+1)
-	if len(up) == 0 {
-		return nil
-	}
-	if p := t.above[up[0].Out]; p.Legacy || p.total != nil && p.total.Round == 0 {
-		if t.parent, t.legacy = p.Out, true; p.total != nil {
-			return p.total.Payload
-		}
-	}
 	return nil
 }
 
@@ -285,8 +273,6 @@ func (t *Tree) sendPart(u *upstream, send Sender) {
 	p := wire.Part{Alias: u.Out.Alias, Round: t.round, Complete: true}
 	switch {
 	case u.Out != t.parent:
-	case t.legacy:
-		p.Round, p.Payload = 0, t.sum
 	case t.merged.round == t.round:
 		p.Complete, p.Payload = t.merged.complete, t.sum
 	case t.wanted <= t.round:
@@ -297,32 +283,14 @@ func (t *Tree) sendPart(u *upstream, send Sender) {
 	if t.wanted > t.round {
 		p.Wanted = t.wanted
 	}
-	same := bytes.Equal(p.Payload, u.sent.Payload)
-	switch {
-	case u.Legacy:
-		if !same && send(u.Out, wire.Up{Alias: p.Alias, Payload: p.Payload}) {
-			u.sent = p
-		}
-	case !same || p.Round != u.sent.Round || p.Wanted != u.sent.Wanted || p.Complete != u.sent.Complete:
-		if send(u.Out, p) {
-			u.sent = p
-		}
+	same := bytes.Equal(p.Payload, u.sent.Payload) && p.Round == u.sent.Round && p.Wanted == u.sent.Wanted && p.Complete == u.sent.Complete
+	if !same && send(u.Out, p) {
+		u.sent = p
 	}
 }
 
 func (t *Tree) sendTotal(d *downstream, send Sender) {
-	if d.sent == t.version || d.Legacy && len(t.total) == 0 {
-		return
-	}
-	total := wire.Total{Alias: d.Out.Alias, Round: t.round, Payload: t.total}
-	if t.legacy {
-		total.Round = 0
-	}
-	var m wire.Message = total
-	if d.Legacy {
-		m = wire.Down{Alias: total.Alias, Payload: total.Payload}
-	}
-	if send(d.Out, m) {
+	if d.sent != t.version && send(d.Out, wire.Total{Alias: d.Out.Alias, Round: t.round, Payload: t.total}) {
 		d.sent = t.version
 	}
 }

@@ -30,13 +30,12 @@ type world struct {
 	trees    []*aggregate.Tree
 	subs     []*subscription
 	stalled  map[int]bool
-	legacy   map[int]bool // the node's subscriptions as a child have no rounds
 	messages int
 	onTotal  func(node int, total []byte)
 }
 
 func newWorld(nodes int) *world {
-	w := &world{now: time.Unix(1e9, 0), stalled: map[int]bool{}, legacy: map[int]bool{}, onTotal: func(int, []byte) {}}
+	w := &world{now: time.Unix(1e9, 0), stalled: map[int]bool{}, onTotal: func(int, []byte) {}}
 	for i := range nodes {
 		w.trees = append(w.trees, aggregate.New(0))
 		w.trees[i].Report([]byte{byte(i)})
@@ -57,9 +56,9 @@ func (w *world) update(node int) {
 	n := aggregate.Neighbors{Origin: node == 0}
 	for _, s := range w.subs {
 		if s.child == node && !s.dropped {
-			n.Up = append(n.Up, aggregate.Neighbor{Out: s.out, Legacy: w.legacy[s.child], Suspect: w.stalled[s.parent]})
+			n.Up = append(n.Up, aggregate.Neighbor{Out: s.out, Suspect: w.stalled[s.parent]})
 		} else if s.parent == node {
-			n.Down = append(n.Down, aggregate.Neighbor{Out: s.out, Legacy: w.legacy[s.child]})
+			n.Down = append(n.Down, aggregate.Neighbor{Out: s.out})
 		}
 	}
 	changed := w.trees[node].Update(w.now, n, func(to relay.Out, m wire.Message) bool {
@@ -92,12 +91,8 @@ func (w *world) step(node int) {
 		switch m := m.(type) {
 		case wire.Part:
 			t.ReceivePart(s.out, m)
-		case wire.Up:
-			t.ReceivePart(s.out, wire.Part{Payload: m.Payload})
 		case wire.Total:
 			t.ReceiveTotal(s.out, m)
-		case wire.Down:
-			t.ReceiveTotal(s.out, wire.Total{Payload: m.Payload})
 		}
 	}
 	w.update(node)
@@ -223,30 +218,4 @@ func TestStalledParentIsBypassed(t *testing.T) {
 	w.stalled[1] = false
 	w.run(period)
 	w.wantTotal(t)
-}
-
-// The link from node 2 to node 1 has no rounds, as during an upgrade. The nodes below it count before and after it gets them.
-func TestLinkWithoutRounds(t *testing.T) {
-	w := newWorld(5)
-	w.legacy[2] = true
-	w.subscribe(1, 0)
-	old := w.subscribe(2, 1)
-	w.subscribe(3, 2)
-	last := w.subscribe(4, 0)
-	w.run(time.Second)
-	w.wantTotal(t)
-
-	last.forget()
-	w.subscribe(4, 3)
-	w.run(time.Second)
-	w.wantTotal(t)
-
-	old.forget()
-	w.legacy[2] = false
-	w.subscribe(2, 1)
-	w.run(time.Second)
-	w.wantTotal(t)
-	if got, want := w.trees[4].Round(), w.trees[0].Round(); got != want {
-		t.Errorf("node 4 is in round %d, want %d", got, want)
-	}
 }

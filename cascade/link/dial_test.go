@@ -78,7 +78,7 @@ func TestLinkThatPassesOnlyHeartbeatsEnds(t *testing.T) {
 		go func() { ended <- l.Run(t.Context(), &tally{}) }()
 		go (<-accepted).Run(t.Context(), &tally{})
 		time.Sleep(time.Second)
-		large := wire.Up{Alias: 1, Payload: make([]byte, wire.NoteMax)}
+		large := wire.Part{Alias: 1, Payload: make([]byte, wire.NoteMax)}
 		l.Control(large)
 		if time.Sleep(time.Minute); len(ended) > 0 {
 			t.Fatalf("a working link ended: %v", <-ended)

@@ -77,10 +77,9 @@ type Link struct {
 	conn     *quic.Conn
 	ring     *ring
 	signals  signals
-	beats    chan beat     // capacity 1; from watch to the writer. Never closed
-	greeted  atomic.Bool   // the peer's hello has arrived
-	revision atomic.Uint32 // from the peer's hello; set before greeted
-	closing  chan error    // capacity 1; why this node wants the end. Never closed
+	beats    chan beat   // capacity 1; from watch to the writer. Never closed
+	greeted  atomic.Bool // the peer's hello has arrived
+	closing  chan error  // capacity 1; why this node wants the end. Never closed
 	control  outbox
 	receipts receipts
 
@@ -172,9 +171,6 @@ func (l *Link) Answer(m wire.Answer) bool { return l.offer(m) }
 // Greeted reports whether the peer has sent its hello.
 func (l *Link) Greeted() bool { return l.greeted.Load() }
 
-// Revision returns the link revision of the peer, or 0 before its hello.
-func (l *Link) Revision() uint8 { return uint8(l.revision.Load()) }
-
 func (l *Link) offer(m wire.Message) bool {
 	if !l.Greeted() {
 		return false
@@ -187,17 +183,10 @@ func (l *Link) offer(m wire.Message) bool {
 	return true
 }
 
-// Up and Down queue a note for the peer, in the place of the one for the same alias that still waits, and report whether
-// they did, as Flood does. They never block.
-func (l *Link) Up(m wire.Up) bool { return l.note(noteKey{m.Alias, true}, m) }
-
-// Down is Up's other direction.
-func (l *Link) Down(m wire.Down) bool { return l.note(noteKey{m.Alias, false}, m) }
-
-// Part is like Up, for a peer that has rounds.
+// Part queues m without blocking, and reports whether it did. It replaces a Part for the same alias that has not been sent yet.
 func (l *Link) Part(m wire.Part) bool { return l.note(noteKey{m.Alias, true}, m) }
 
-// Total is like Down, for a peer that has rounds.
+// Total is like Part, for the opposite direction.
 func (l *Link) Total(m wire.Total) bool { return l.note(noteKey{m.Alias, false}, m) }
 
 func (l *Link) note(k noteKey, m wire.Message) bool {
@@ -330,7 +319,6 @@ func (l *Link) readControl(s *quic.Stream, h Handler) error {
 			continue
 		case is:
 			l.receipts.active.Store(true)
-			l.revision.Store(uint32(hello.Revision))
 			l.greeted.Store(true)
 		}
 		if err := l.floods.deliver(h, m, false); err != nil {

@@ -37,7 +37,7 @@ func TestNewestNoteWins(t *testing.T) {
 	a, b := newNode(t, ca, "a"), newNode(t, ca, "b")
 	la, lb := pair(t, a, b)
 	ea, eb := newGreeted(), newGreeted()
-	if la.Up(wire.Up{Alias: 1}) || la.Flood(wire.Flood{Payload: []byte("x")}) {
+	if la.Part(wire.Part{Alias: 1}) || la.Flood(wire.Flood{Payload: []byte("x")}) {
 		t.Error("sent to a peer before its hello")
 	}
 	stopA, _ := run(la, ea)
@@ -47,7 +47,7 @@ func TestNewestNoteWins(t *testing.T) {
 	}
 	const last = 5000
 	for i := range last + 1 { // more than the ear holds, and it reads nothing yet
-		if !la.Up(wire.Up{Alias: 7, Payload: []byte(fmt.Sprint(i))}) || !la.Down(wire.Down{Alias: 7, Payload: []byte(fmt.Sprint(i))}) {
+		if !la.Part(wire.Part{Alias: 7, Payload: []byte(fmt.Sprint(i))}) || !la.Total(wire.Total{Alias: 7, Payload: []byte(fmt.Sprint(i))}) {
 			t.Fatalf("note %d is not taken", i)
 		}
 	}
@@ -60,9 +60,9 @@ func TestNewestNoteWins(t *testing.T) {
 		select {
 		case m := <-eb.messages:
 			switch m := m.(type) {
-			case wire.Up:
+			case wire.Part:
 				up, upLast = up+1, string(m.Payload)
-			case wire.Down:
+			case wire.Total:
 				down, downLast = down+1, string(m.Payload)
 			case wire.Flood:
 				flood++
@@ -82,7 +82,7 @@ func TestNewestNoteWins(t *testing.T) {
 func TestOtherRevisions(t *testing.T) {
 	ca := certtest.NewCA()
 	b := newNode(t, ca, "b")
-	for _, revision := range []uint8{wire.RevisionMin, 9} {
+	for _, revision := range []uint8{wire.RevisionMin, wire.Revision + 1} {
 		conn, err := quic.DialAddr(t.Context(), b.address, &tls.Config{Certificates: []tls.Certificate{ca.Node("eu", "x")}, NextProtos: []string{link.ALPN}, InsecureSkipVerify: true}, &quic.Config{EnableDatagrams: true})
 		if err != nil {
 			t.Fatal(err)
@@ -102,7 +102,7 @@ func TestOtherRevisions(t *testing.T) {
 		if r := <-e.hello; r != revision {
 			t.Errorf("hello of revision %d, want %d", r, revision)
 		}
-		sent := l.Flood(wire.Flood{Kind: 1, Payload: []byte("x")}) && l.Up(wire.Up{Alias: 1}) && l.Down(wire.Down{Alias: 1})
+		sent := l.Flood(wire.Flood{Kind: 1, Payload: []byte("x")}) && l.Part(wire.Part{Alias: 1}) && l.Total(wire.Total{Alias: 1})
 		if !sent {
 			t.Errorf("sent to revision %d: %v", revision, sent)
 		}

@@ -32,13 +32,10 @@ const LengthSize = 2
 // Revision is what this package speaks; hello carries it. ALPN changes when an older node could not follow.
 const Revision uint8 = 9
 
-// RevisionRounds is the first revision with Part and Total. Older peers use Up and Down instead.
-const RevisionRounds uint8 = 9
-
 // RevisionMin is the oldest revision that a peer may speak.
-const RevisionMin uint8 = 8
+const RevisionMin uint8 = 9
 
-// Message is one control message: Hello, Subscribe, Unsubscribe, Gone, Flood, Up, Down, Ask, Answer, Resume, Receipt,
+// Message is one control message: Hello, Subscribe, Unsubscribe, Gone, Flood, Ask, Answer, Resume, Receipt,
 // Priority, Shed, Part, Total, or an Unknown one.
 type Message interface {
 	append(b []byte) []byte
@@ -86,18 +83,6 @@ type Total struct {
 	Alias   Alias
 	Round   uint64
 	Payload []byte // empty if there is no aggregate yet
-}
-
-// Up is a Part without a round.
-type Up struct {
-	Alias   Alias
-	Payload []byte
-}
-
-// Down is a Total without a round.
-type Down struct {
-	Alias   Alias
-	Payload []byte
 }
 
 // Ask is a question about a stream, to who has more to say: towards its origin, or from there to all who take it.
@@ -176,9 +161,7 @@ const (
 	typeUnsubscribe = 3
 	typeGone        = 4
 	typeFlood       = 5
-	typeUp          = 6
-	typeDown        = 7
-	typeAsk         = 8
+	typeAsk         = 8 // 6 and 7 are retired
 	typeAnswer      = 9
 	typeResume      = 10
 	typeReceipt     = 11
@@ -232,10 +215,6 @@ func ParseMessage(b []byte) (Message, error) {
 		m = p.gone()
 	case typeFlood:
 		m = p.flood()
-	case typeUp:
-		m = Up{Alias: p.alias(), Payload: p.rest(0, NoteMax)}
-	case typeDown:
-		m = Down{Alias: p.alias(), Payload: p.rest(0, NoteMax)}
 	case typeAsk:
 		m = Ask{Down: p.flag(), Alias: p.alias(), ID: p.uint32(), Round: p.uint32(), Wait: p.uint16(), Payload: p.rest(1, AskMax)}
 	case typeAnswer:
@@ -252,7 +231,7 @@ func ParseMessage(b []byte) (Message, error) {
 		m = Part{Alias: p.alias(), Round: p.uint64(), Wanted: p.uint64(), Complete: p.flag(), Payload: p.rest(0, NoteMax)}
 	case typeTotal:
 		m = Total{Alias: p.alias(), Round: p.uint64(), Payload: p.rest(0, NoteMax)}
-	case 0:
+	case 0, 6, 7:
 		return nil, errType
 	default:
 		m = Unknown{Type: b[0], Body: p.rest(0, MessageMax)}
@@ -291,14 +270,6 @@ func (m Gone) append(b []byte) []byte {
 
 func (m Flood) append(b []byte) []byte {
 	return append(append(b, typeFlood, m.Kind, m.Hops), m.Payload...)
-}
-
-func (m Up) append(b []byte) []byte {
-	return append(appendVarint(append(b, typeUp), uint64(m.Alias)), m.Payload...)
-}
-
-func (m Down) append(b []byte) []byte {
-	return append(appendVarint(append(b, typeDown), uint64(m.Alias)), m.Payload...)
 }
 
 func (m Ask) append(b []byte) []byte {
