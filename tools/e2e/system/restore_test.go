@@ -8,8 +8,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"rotunda/tools/e2e"
 )
@@ -167,4 +169,39 @@ func restoreAfterLoss(t *testing.T, restarted bool, wantOpen, wantClosed string)
 	if out := s.Run("verify", "--admin", m[3].Address+":9090"); strings.Count(out, "whole") < 2 {
 		t.Error(out)
 	}
+}
+
+// All control nodes lose their logs, and keep their local backups. They serve the earlier rooms as soon as they are ready.
+func TestControlNodesRecoverTheirLog(t *testing.T) {
+	s := e2e.NewSite(t)
+	m := []*e2e.Machine{s.Machine(1), s.Machine(2), s.Machine(3)}
+	start := func() {
+		for _, node := range m {
+			node.Launch("{control: [" + strings.Join([]string{m[0].ControlEntry(), m[1].ControlEntry(), m[2].ControlEntry()}, ", ") + "]}")
+		}
+		for _, node := range m {
+			e2e.Until(t, node.ID+" is ready", func() bool { _, ready := node.Health(); return ready })
+		}
+	}
+	start()
+	var rooms []string
+	for range 2 { // the backup that follows the second room has begun after the first one
+		created := time.Now()
+		rooms = append(rooms, e2e.NewCaller(t, m[0].URL(), "Ada").Room("Kept"))
+		e2e.Until(t, "a node has written a backup", func() bool {
+			files, _ := os.ReadDir(filepath.Join(m[0].DataDir(), "local-backups")) // it is missing at first
+			return slices.ContainsFunc(files, func(f os.DirEntry) bool {
+				info, err := f.Info()
+				return err == nil && !strings.HasSuffix(f.Name(), ".partial") && info.ModTime().After(created)
+			})
+		})
+	}
+	for _, node := range m {
+		node.Kill()
+		if err := os.RemoveAll(filepath.Join(node.DataDir(), "log")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	start()
+	e2e.NewCaller(t, m[0].URL(), "Cy").Call("GET", "/v1/rooms/"+rooms[0], "", http.StatusOK, nil)
 }
