@@ -40,7 +40,7 @@ var homes = map[string][]string{
 	"github.com/minio/minio-go/v7":            {"node/bucket"},
 	"github.com/oschwald/maxminddb-golang/v2": {"node/internal/geo"},
 	"github.com/pion/":                        {"client/rtc", "client/bench"},
-	"github.com/pion/dtls/v4":                 {"node/media"},
+	"github.com/pion/dtls/":                   {"node/media"},
 	"github.com/pion/logging":                 {"node/media", "node/media/turn"},
 	"github.com/pion/sdp/v3":                  {"node/media"},
 	"github.com/pion/transport/v5/deadline":   {"node/media"},
