@@ -102,7 +102,7 @@ func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 		return nil
 	}
 	var cmds []room.Command
-	here, away, dead := r.presentUsers(), map[rotunda.UserID]time.Time{}, map[rotunda.NodeID]time.Time{}
+	here, away := r.presentUsers(), map[rotunda.UserID]time.Time{}
 	nodes, live := map[rotunda.NodeID]bool{}, r.state.Phase == room.Live
 	if live {
 		nodes[r.state.Home] = true
@@ -139,9 +139,23 @@ func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 	if turn := r.state.Rotation; r.state.Home == r.cfg.Node && r.state.AwaitsTurnSpeaker() && now.Sub(turn.Began) >= absentAfter {
 		cmds = append(cmds, room.Absent{User: turn.User, Node: r.cfg.Node}) // they left while they were in the queue
 	}
+	n.absent = away
+	delete(nodes, r.cfg.Node)
+	cmds = append(cmds, n.lostCommands(now, nodes, members)...)
+	if cmd, needed := r.standbyCommand(members); needed && live {
+		cmds = append(cmds, cmd)
+	} else if live && r.yieldsForSpace(members) {
+		cmds = append(cmds, room.HandOver{By: r.cfg.Node})
+	}
+	return cmds
+}
+
+// lostCommands returns the reports that are due about the dead ones among nodes, and schedules the later ones.
+func (n *stageTracker) lostCommands(now time.Time, nodes map[rotunda.NodeID]bool, members []rotunda.Member) (cmds []room.Command) {
+	dead := map[rotunda.NodeID]time.Time{}
 	for id := range nodes {
 		up, known := memberStatus(members, id)
-		if id == r.cfg.Node || up {
+		if up {
 			continue
 		}
 		dead[id] = n.dead[id]
@@ -156,12 +170,7 @@ func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 			dead[id] = now.Add(lostJitter) // report the node again at that time if the log still lists it
 		}
 	}
-	n.absent, n.dead = away, dead
-	if cmd, needed := r.standbyCommand(members); needed && live {
-		cmds = append(cmds, cmd)
-	} else if live && r.yieldsForSpace(members) {
-		cmds = append(cmds, room.HandOver{By: r.cfg.Node})
-	}
+	n.dead = dead
 	return cmds
 }
 
