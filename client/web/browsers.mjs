@@ -20,8 +20,8 @@ const optional = new Set(
     "Segmenter audioSession contentHint setMicrophoneActive setSinkId sinkId share wakeLock",
     // Styles that only refine a layout, or that the build adds a prefix to
     "contain-intrinsic-block-size contain-intrinsic-size content-visibility forced-color-adjust has mask-image overflow-clip-margin resize round",
-    "scrollbar-width text-wrap user-select",
-    "browser drop maximize role stats take", // other things with the same names
+    "animation-timeline scrollbar-width text-wrap user-select",
+    "browser drop maximize role stats take viewport", // other things with the same names
   ].flatMap((line) => line.split(" ")),
 );
 
