@@ -19,7 +19,7 @@ var long = []string{
 	// TestPageReplay, TestNothingIsRecordedOrPublishedUnnoticed and node/meshtest/features.
 	"TestRecordAndReplay", "TestPageKeptReplay", "TestPageTranscript",
 	// offers.test.ts, control/room, control/auth/oidc and node/feature/recording.
-	"TestPageTurnsOfferWhatWorks", "TestPageRefusesInSentences", "TestAccountsOnlyOffers",
+	"TestPageTurnsOfferWhatWorks", "TestPageRefusesInSentences", "TestReplayAfterAMove", "TestAccountsOnlyOffers",
 	// TestPagePrivateSeries and control/api/routes.
 	"TestPageSeriesLinks",
 	// The web client's unit tests, control/auth/oidc and node/meshtest/access.

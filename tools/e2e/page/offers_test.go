@@ -1,12 +1,20 @@
 package page
 
 import (
+	"context"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/chromedp/cdproto/browser"
+	"github.com/chromedp/chromedp"
 
 	"rotunda/control/auth/oidc/oidctest"
 	"rotunda/tools/e2e"
@@ -111,6 +119,80 @@ func recordShortReplay(t *testing.T, host *e2e.Caller, room string) {
 	host.Call("POST", "/v1/rooms/"+room+"/recording", "", http.StatusOK, nil)
 	e2e.Terminal(t, "speak", host.URL+"/r/"+room, "--token", host.Token, "--tone", "440", "--duration", "6s").Wait(e2e.Patience)
 	host.Call("POST", "/v1/rooms/"+room+"/end", "", http.StatusOK, nil)
+}
+
+// After a move to another node, a download is cross-origin. It saves a file, and leaves the page in place. An embedded replay survives a 503.
+func TestReplayAfterAMove(t *testing.T) {
+	expect(t, "404", "503")
+	mesh := e2e.StartMesh(t)
+	host := e2e.NewCaller(t, mesh.URLs[0], "Ada")
+	room := host.Room("Moving house")
+	host.Follow(room)
+	bob := openBrowser(t, "Bob", bobsVoice.record(t))
+	free := bob.openAndStay(mesh.URLs[2]+"/r/"+room, mesh)
+	bob.fill("Your name", "Bob")
+	bob.press("Start listening")
+	bob.until("listens", phase("live"), e2e.Patience)
+	free()
+	mesh.Drain(t, 2)
+	bob.until("is at another node",
+		`performance.getEntriesByType("resource").some(e => /\/whep/.test(e.name) && !e.name.startsWith(location.origin))`, e2e.Patience)
+	e2e.Until(t, "the drained node has stopped", func() bool {
+		res, err := http.Get(mesh.URLs[2])
+		return err != nil || res.Body.Close() != nil
+	})
+	mesh.Restart(t, 2) // it serves the replay's scripts
+	recordShortReplay(t, host, room)
+	host.Call("PATCH", "/v1/rooms/"+room+"/recording", `{"access":"public"}`, http.StatusOK, nil)
+	dir := t.TempDir()
+	err := chromedp.Do(bob.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		_, err := chromedp.Call(ctx, browser.SetDownloadBehavior, browser.SetDownloadBehaviorParams{
+			Behavior: browser.SetDownloadBehaviorBehaviorAllow, DownloadPath: dir, BrowserContextID: chromedp.FromContext(bob.ctx).BrowserContextID,
+		})
+		return err
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	bob.until("has the replay", `document.querySelector(".replay audio") !== null`, e2e.Patience)
+	bob.press("Share")
+	bob.until("has a link to another node",
+		`document.querySelector("dialog a[download]") && document.querySelector("dialog a[download]").origin !== location.origin`, e2e.Patience)
+	for _, format := range []string{"Opus", "MP3"} {
+		bob.clickOn(`//dialog//a[contains(., "Download ` + format + `")]`)
+		e2e.Until(t, "the "+format+" file is saved", func() bool {
+			names, err := filepath.Glob(filepath.Join(dir, "*."+strings.ToLower(format)))
+			if err != nil || len(names) != 1 {
+				return false
+			}
+			file, err := os.Stat(names[0])
+			return err == nil && file.Size() > 1000
+		})
+		bob.sees("Moving house")
+	}
+
+	target, err := url.Parse(mesh.URLs[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	var healthy atomic.Bool
+	node := &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }}
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == "/blog":
+			fmt.Fprintf(w, `<!doctype html><script src="/rotunda-room.js"></script><rotunda-room src="/embed/%s"></rotunda-room>`, room)
+		case !healthy.Load() && (strings.Contains(r.URL.Path, "/recording.") || strings.Contains(r.URL.Path, "/recording/files/")):
+			w.WriteHeader(http.StatusServiceUnavailable)
+		default:
+			node.ServeHTTP(w, r)
+		}
+	}))
+	t.Cleanup(front.Close)
+	bob.open(front.URL + "/blog")
+	bob.untilInFrame("the player says that it tries again", `document.body.innerText.includes("Trying again")`)
+	bob.picture("offers-embed-retry")
+	healthy.Store(true)
+	bob.untilInFrame("the replay loads", `document.querySelector("audio")?.duration > 1`)
 }
 
 // A mesh without guests has no podcast link. Signing out opens the provider's logout page.
