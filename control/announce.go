@@ -145,7 +145,7 @@ func (c *Control) adoptFromPeer(id rotunda.RoomID, entries []eventlog.Entry) *fo
 	before, _ := f.current()
 	_ = f.adopt(entries) // fails if earlier entries are missing
 	if s, _ := f.current(); s != before {
-		c.directory.note(c, s.Summary())
+		c.Directory.Note(s.Summary())
 	}
 	return f
 }

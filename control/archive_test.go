@@ -13,10 +13,14 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/directory"
 	"rotunda/control/eventlog"
 	"rotunda/control/lobby"
 	"rotunda/control/room"
 )
+
+// archiveTTL is the time after which the directory has dropped its cached pages of the archive.
+const archiveTTL = 30 * time.Second
 
 // endRooms creates and ends n rooms with random properties.
 func (n *node) endRooms(random *rand.Rand, count int) (ids []rotunda.RoomID) {
@@ -42,7 +46,7 @@ func (n *node) endRooms(random *rand.Rand, count int) (ids []rotunda.RoomID) {
 // allPages returns the rooms of a list, and the total that its first page states. It calls between after each page.
 func (n *node) allPages(r lobby.Request, between func()) (ids []rotunda.RoomID, total int) {
 	for {
-		p := n.Page(n.t.Context(), r)
+		p := n.Directory.Page(n.t.Context(), r)
 		if r.After == nil {
 			total = p.Total
 		}
@@ -60,7 +64,7 @@ func (n *node) allPages(r lobby.Request, between func()) (ids []rotunda.RoomID, 
 }
 
 func archiveRows(t *testing.T, log eventlog.Log) (all []byte) {
-	check(t, eventlog.ScanAll(t.Context(), log.Table(ArchiveStream), "", eventlog.ScanMax, func(rows []eventlog.Row) error {
+	check(t, eventlog.ScanAll(t.Context(), log.Table(directory.ArchiveStream), "", eventlog.ScanMax, func(rows []eventlog.Row) error {
 		for _, row := range rows {
 			all = append(append(all, row.Key...), row.Value...)
 		}
@@ -110,7 +114,7 @@ func TestListsAreTheSameWithTheArchive(t *testing.T) {
 		later := startWith(t, Config{Log: log, Node: "n2", Retention: kept})
 		time.Sleep(archiveTTL)
 		for _, at := range []*node{n, later} {
-			if listed := len(at.Rooms()); listed != listedInTests+1 {
+			if listed := len(at.Directory.Rooms()); listed != listedInTests+1 {
 				t.Errorf("the directory has %d rooms, want %d", listed, listedInTests+1)
 			}
 			for i, r := range requests {
@@ -138,7 +142,7 @@ func TestArchivedRoomsChangeAndExpire(t *testing.T) {
 		n.endRooms(rand.New(rand.NewPCG(1, 1)), listedInTests)
 		settle := func() { time.Sleep(finalizeAfter + 2*retainEvery) }
 		replays := func() int {
-			index, complete := n.RoomsOf(t.Context(), "ada", 100)
+			index, complete := n.Directory.RoomsOf(t.Context(), "ada", 100)
 			host, _ := index.Host(lobby.Query{}, "ada")
 			if !complete {
 				t.Fatal("the host's rooms are incomplete")
@@ -146,13 +150,13 @@ func TestArchivedRoomsChangeAndExpire(t *testing.T) {
 			return len(host.Replays)
 		}
 		settle()
-		if _, listed := n.Room(erased); listed || !bytes.Contains(archiveRows(t, log), []byte("Secret")) {
+		if _, listed := n.Directory.Room(erased); listed || !bytes.Contains(archiveRows(t, log), []byte("Secret")) {
 			t.Fatal("the oldest rooms were not archived")
 		}
-		if ids, err := n.ArchivedRecordings(t.Context()); err != nil || len(ids) != 1 || ids[0].ID != replay {
+		if ids, err := n.Directory.ArchivedRecordings(t.Context()); err != nil || len(ids) != 1 || ids[0].ID != replay {
 			t.Errorf("the archived recordings are %v, %v; want only %s", ids, err, replay)
 		}
-		if s, found := n.Find(t.Context(), erased); !found || s.Title != "Secret" {
+		if s, found := n.Directory.Find(t.Context(), erased); !found || s.Title != "Secret" {
 			t.Errorf("Find = %+v, %v", s, found)
 		}
 
@@ -160,13 +164,13 @@ func TestArchivedRoomsChangeAndExpire(t *testing.T) {
 			n.do(replay, ada, room.EditRecording{Access: &access})
 			at := replays()
 			settle()
-			if _, listed := n.Room(replay); listed || at != want || replays() != want {
+			if _, listed := n.Directory.Room(replay); listed || at != want || replays() != want {
 				t.Errorf("access %q: %d replays at once and %d later, want %d; in the directory: %v", access, at, replays(), want, listed)
 			}
 		}
 
 		search := func(text string) int {
-			return n.Page(t.Context(), lobby.Request{Query: lobby.NewQuery("", text, ""), Limit: 10}).Total
+			return n.Directory.Page(t.Context(), lobby.Request{Query: lobby.NewQuery("", text, ""), Limit: 10}).Total
 		}
 		if search("replay") != 1 || search("secret") != 1 {
 			t.Error("a search does not find the archived rooms")
@@ -177,13 +181,13 @@ func TestArchivedRoomsChangeAndExpire(t *testing.T) {
 		}
 
 		check(t, n.Erase(t.Context(), erased, room.Actor{System: true}))
-		if _, found := n.Find(t.Context(), erased); found || bytes.Contains(archiveRows(t, log), []byte(erased)) || search("secret") != 0 {
+		if _, found := n.Directory.Find(t.Context(), erased); found || bytes.Contains(archiveRows(t, log), []byte(erased)) || search("secret") != 0 {
 			t.Error("the archive still has an erased room")
 		}
 
 		log.setAway(true)
 		time.Sleep(archiveTTL)
-		if p := n.Page(t.Context(), lobby.Request{Query: lobby.NewQuery("", "", "lesson-1"), Limit: 10}); !p.Incomplete || len(p.Rooms) != 1 {
+		if p := n.Directory.Page(t.Context(), lobby.Request{Query: lobby.NewQuery("", "", "lesson-1"), Limit: 10}); !p.Incomplete || len(p.Rooms) != 1 {
 			t.Errorf("during an outage: %d rooms, incomplete: %v; want the directory's one room", len(p.Rooms), p.Incomplete)
 		}
 		log.setAway(false)
@@ -195,7 +199,7 @@ func TestArchivedRoomsChangeAndExpire(t *testing.T) {
 		}{{lobby.EndedFor, plain, 1}, {30 * 24 * time.Hour, replay, 0}} {
 			skew.Store(int64(step.after))
 			time.Sleep(2 * probeEvery)
-			if _, found := n.Find(t.Context(), step.gone); found || replays() != step.left {
+			if _, found := n.Directory.Find(t.Context(), step.gone); found || replays() != step.left {
 				t.Errorf("after %v: the expired room is found: %v; %d replays, want %d", step.after, found, replays(), step.left)
 			}
 			time.Sleep(4 * retainEvery)
@@ -230,38 +234,6 @@ func TestArchiveOfRestrictedRoomsIsSealed(t *testing.T) {
 	})
 }
 
-// A filter that matches only the last of many archived rooms reads a bounded number of rows for each page, and still finds it. A search
-// for its title finds it at once.
-func TestLongSearchIsPaged(t *testing.T) {
-	bubble(t, func(t *testing.T, log *faulty) {
-		n, now := start(t, log, "n1"), time.Now()
-		for i := range examinedMax + 1 {
-			s := Summary{ID: yearID(i), Seq: 2, State: room.Ended, Title: fmt.Sprint("Part-", i, "."), Host: "ada", StartedAt: new(now.Add(-time.Duration(i) * time.Second)), EndedAt: &now}
-			s.Replay = i < examinedMax
-			check(t, n.replaceArchived(t.Context(), s.ID, lobby.NewEntry(s, nil), nil))
-		}
-		r := lobby.Request{Query: lobby.NewQuery("", fmt.Sprint("Part-", examinedMax, "."), ""), Limit: 10}
-		if p := n.Page(t.Context(), r); len(p.Rooms) != 1 || p.Next != nil || p.Incomplete {
-			t.Errorf("the search for its title returns %+v", p)
-		}
-		r.Query = lobby.NewQuery("", "part", "")
-		if p := n.Page(t.Context(), r); len(p.Rooms) != 10 || p.Next == nil || !p.Incomplete || p.Total != candidatesMax {
-			t.Errorf("the search for a word of every title returns %+v", p)
-		}
-		r.Query = lobby.Query{}.Where(lobby.Filter{Replay: new(false)})
-		first := n.Page(t.Context(), r)
-		if r.After = first.Next; first.Next.ID != "-" {
-			t.Errorf("the cursor names the room %s, which the page does not list", first.Next.ID)
-		}
-		if second := n.Page(t.Context(), r); len(first.Rooms) != 0 || !first.Incomplete || len(second.Rooms) != 1 || second.Next != nil {
-			t.Errorf("the pages are %+v and %+v", first, second)
-		}
-		if n.archive.weight > archiveCachedMax {
-			t.Errorf("the cache holds %d rooms", n.archive.weight)
-		}
-	})
-}
-
 func TestRestoredRoomIsErasedAgainByAnyNode(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		var erased atomic.Bool
@@ -288,7 +260,7 @@ func TestPopularListDoesNotWaitForTheLog(t *testing.T) {
 		r := lobby.Request{Query: lobby.Query{}.For(lobby.Caller{Operator: true}), Phase: room.Ended, Limit: 8}
 		for i := range 100 {
 			began := time.Now()
-			p := n.Page(t.Context(), r)
+			p := n.Directory.Page(t.Context(), r)
 			if waited := time.Since(began) > 0; waited != (i == 0) || p.Total != listedInTests+200 {
 				t.Fatalf("request %d took %v and counts %d rooms", i, time.Since(began), p.Total)
 			}

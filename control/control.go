@@ -24,6 +24,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/atomicfile"
+	"rotunda/control/directory"
 	"rotunda/control/eventlog"
 	"rotunda/control/expiry"
 	"rotunda/control/outbox"
@@ -127,6 +128,9 @@ type Change struct {
 
 // Control is a node's interface to the rooms. Create one with New and start it with Run.
 type Control struct {
+	// Directory lists the rooms of the mesh.
+	Directory *directory.Directory
+
 	cfg    Config
 	random *randomness
 	outage atomic.Bool // the last probe of the log failed
@@ -137,8 +141,6 @@ type Control struct {
 	maintenance *maintenance // runs deadlines, compaction and retention
 
 	// Shared by the three parts. Each has its own lock.
-	directory   directory
-	archive     *archiveCache
 	locks       *locks
 	checkpoints *checkpoints
 	offline     *overlays
@@ -160,12 +162,16 @@ func New(cfg Config) *Control {
 	if cfg.Metrics == nil {
 		cfg.Metrics = metrics.Discard()
 	}
-	c := &Control{cfg: cfg, random: &randomness{source: cfg.Rand}, archive: newArchiveCache()}
+	c := &Control{cfg: cfg, random: &randomness{source: cfg.Rand}}
 	c.followers = newFollowers(c)
 	c.writer = newWriter(c)
 	c.maintenance = newMaintenance(c)
 	c.checkpoints = newCheckpoints(cfg.Disk, cfg.CheckpointFile, cfg.Logger)
-	c.directory.changed, c.directory.bansChanged = make(chan struct{}, 1), make(chan struct{}, 1)
+	c.Directory = directory.New(directory.Config{
+		Log: cfg.Log, Now: cfg.Now, Logger: cfg.Logger, Metrics: cfg.Metrics, Retention: cfg.Retention,
+		Encode: c.sealSummary, Decode: c.readSummary,
+		Timeout: func() time.Duration { return c.Timeout(commandMax) }, ProbeError: c.ProbeError, Unavailable: ErrUnavailable,
+	})
 	c.announcer.wake = make(chan struct{}, 1)
 	c.locks = newLocks()
 	c.offline = newOverlays(c)
@@ -179,11 +185,10 @@ func (c *Control) Run(ctx context.Context) error {
 	before := c.checkpoints.sorted()
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return c.checkpoints.run(gctx) })
-	g.Go(func() error { return c.keepDirectory(gctx) })
+	g.Go(func() error { return c.Directory.Run(gctx) })
 	g.Go(func() error { return c.followers.Run(gctx, before) })
 	g.Go(func() error { return c.runAnnouncer(gctx) })
 	g.Go(func() error { return c.writer.Run(gctx) })
-	g.Go(func() error { return c.archive.refresh(gctx) })
 	g.Go(func() error { return c.maintenance.Run(gctx) })
 	err := g.Wait()
 	c.writer.drain()
@@ -245,6 +250,22 @@ func (c *Control) get(ctx context.Context, id rotunda.RoomID, first func(context
 		return nil, err
 	}
 	return c.offline.over(id, c.currentForReader(ctx, f)), nil
+}
+
+// SyncBarred returns when Directory.Barred reflects a room's events up to seq. It reads the log only if the directory lags behind them.
+// The error wraps ErrUnavailable.
+func (c *Control) SyncBarred(ctx context.Context, id rotunda.RoomID, seq uint64) error {
+	if listed, ok := c.Directory.Room(id); ok && listed.Seq >= seq {
+		return nil
+	}
+	s, err := c.Sync(ctx, id)
+	if err == nil {
+		c.Directory.Note(s.Summary())
+	}
+	if errors.Is(err, ErrUnavailable) {
+		return err
+	}
+	return nil // the bans of a room that is gone, or is restricted to other regions, do not apply here
 }
 
 // Timeout scales a timeout for a call to the log by the log's distance. During an outage it does not, so that requests fail promptly.

@@ -93,10 +93,10 @@ func TestPlacementsChangeWithPhasesAndHomes(t *testing.T) {
 			{"the standby takes over", func() { one.do(id, room.Actor{System: true}, room.HandOver{By: "n1"}) }, true},
 			{"it ends", func() { one.do(id, ada, room.End{}) }, true},
 		} {
-			here, there := one.Placements(), two.Placements()
+			here, there := one.Directory.Placements(), two.Directory.Placements()
 			c.do()
 			synctest.Wait()
-			if here, there := one.Placements() != here, two.Placements() != there; here != c.want || there != c.want {
+			if here, there := one.Directory.Placements() != here, two.Directory.Placements() != there; here != c.want || there != c.want {
 				t.Errorf("%s: a change at this node %v and at the other %v, want %v", c.name, here, there, c.want)
 			}
 		}
@@ -107,31 +107,32 @@ func TestDirectory(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		one, two := start(t, log, "n1"), start(t, log, "n2")
 		synctest.Wait()
-		for len(two.RoomsChanged()) > 0 {
-			<-two.RoomsChanged()
+		for len(two.Directory.RoomsChanged()) > 0 {
+			<-two.Directory.RoomsChanged()
 		}
 		id := one.create("Talk")
-		if rooms := one.Rooms(); len(rooms) != 1 || rooms[0].ID != id {
+		if rooms := one.Directory.Rooms(); len(rooms) != 1 || rooms[0].ID != id {
 			t.Errorf("own room is not in the directory at once: %+v", rooms)
 		}
 		synctest.Wait()
-		if len(two.RoomsChanged()) != 1 {
+		if len(two.Directory.RoomsChanged()) != 1 {
 			t.Error("no token for a new room")
 		}
-		if rooms := two.Rooms(); len(rooms) != 1 || rooms[0].ID != id || rooms[0].Title != "Talk" || rooms[0].State != room.Live || rooms[0].HostName != "Ada" {
+		rooms := two.Directory.Rooms()
+		if len(rooms) != 1 || rooms[0].ID != id || rooms[0].Title != "Talk" || rooms[0].State != room.Live || rooms[0].HostName != "Ada" {
 			t.Errorf("directory of the other node: %+v", rooms)
 		}
 		two.series(`rotunda_rooms{state="live"} 1`)
 		one.do(id, ada, room.End{})
 		synctest.Wait()
-		if rooms := two.Rooms(); rooms[0].State != room.Ended {
+		if rooms := two.Directory.Rooms(); rooms[0].State != room.Ended {
 			t.Errorf("directory of the other node: %+v", rooms)
 		}
 		two.series(`rotunda_rooms{state="live"} 0`)
 		two.series(`rotunda_rooms{state="ended"} 1`)
 		late := start(t, log, "n3")
 		synctest.Wait()
-		if rooms := late.Rooms(); len(rooms) != 1 || rooms[0].State != room.Ended {
+		if rooms := late.Directory.Rooms(); len(rooms) != 1 || rooms[0].State != room.Ended {
 			t.Errorf("directory of a node that came later: %+v", rooms)
 		}
 	})

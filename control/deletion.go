@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/eventlog"
 	"rotunda/control/lobby"
 	"rotunda/control/room"
 	"rotunda/internal/jobstatus"
@@ -94,7 +93,7 @@ func (c *Control) currentForReader(ctx context.Context, f *follower) *room.State
 // in the background.
 func (c *Control) ApplyDeletion(ctx context.Context, u rotunda.UserID) {
 	c.maintenance.applyToLoaded(ctx)
-	for _, e := range c.RoomsWith(u) {
+	for _, e := range c.Directory.RoomsWith(u) {
 		if ctx.Err() == nil {
 			c.maintenance.applyTo(ctx, e.ID)
 		}
@@ -136,15 +135,10 @@ func (m *maintenance) applyToListed(ctx context.Context, rooms []*lobby.Entry) (
 }
 
 // applyToArchived is applyToListed for the archived rooms under a prefix.
-func (m *maintenance) applyToArchived(ctx context.Context, prefix string) (ok bool) {
-	ok = true
-	for after := ""; ; {
-		p, err := m.c.scanArchive(ctx, archiveRange{prefix, after, eventlog.ScanMax})
-		ok = m.applyToListed(ctx, p.rooms) && err == nil && ok
-		if after = p.last; after == "" {
-			return ok
-		}
-	}
+func (m *maintenance) applyToArchived(ctx context.Context, prefix string) bool {
+	ok := true
+	err := m.c.Directory.EachArchived(ctx, prefix, func(e *lobby.Entry) { ok = m.applyToListed(ctx, []*lobby.Entry{e}) && ok })
+	return ok && err == nil
 }
 
 // runDeletions applies the deletions of users to rooms until ctx ends.
@@ -159,7 +153,7 @@ func (m *maintenance) runDeletions(ctx context.Context) error {
 		}
 		seen, checked = latest, now
 		m.applyToLoaded(ctx)
-		listed := m.c.List("")
+		listed := m.c.Directory.List("")
 		m.applyToListed(ctx, listed.Entries())
 		searched = m.searchArchive(ctx, m.cfg.Deletions.ForgottenSince(now.Add(-deletionRecentFor)), searched)
 	})

@@ -43,13 +43,13 @@ func TestDeletionReachesTheArchive(t *testing.T) {
 			return len(ids)
 		}
 		time.Sleep(finalizeAfter + 2*retainEvery + 2*idleMax)
-		if len(n.Rooms()) > 0 || n.followers.peek(id) != nil || found() != 1 {
-			t.Fatalf("want the room only in the archive; %d rooms are listed, and a search finds %d", len(n.Rooms()), found())
+		if len(n.Directory.Rooms()) > 0 || n.followers.peek(id) != nil || found() != 1 {
+			t.Fatalf("want the room only in the archive; %d rooms are listed, and a search finds %d", len(n.Directory.Rooms()), found())
 		}
 
 		deletions.at.Store(new(time.Now()))
 		time.Sleep(2 * deletionsEvery)
-		if published, _ := n.PublishedBy(t.Context(), "host1"); found() > 0 || len(published) > 0 {
+		if published, _ := n.Directory.PublishedBy(t.Context(), "host1"); found() > 0 || len(published) > 0 {
 			t.Errorf("a search finds %d rooms, and %d replays are published", found(), len(published))
 		}
 		time.Sleep(finalizeAfter + 2*retainEvery)

@@ -50,9 +50,9 @@ func TestRestart(t *testing.T) {
 	}
 	two.refused(id, cyd, room.Request{}, room.ErrBanned)
 	two.do(id, bob, room.Publish{Node: "n1"})
-	for len(two.Rooms()) == 0 {
+	for len(two.Directory.Rooms()) == 0 {
 		select {
-		case <-two.RoomsChanged():
+		case <-two.Directory.RoomsChanged():
 		case <-time.After(time.Minute):
 			t.Fatal("the directory stays empty")
 		}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/eventlog"
 	"rotunda/control/expiry"
 	"rotunda/control/room"
 )
@@ -23,7 +22,7 @@ func (c *Control) WouldExpire(ctx context.Context, next Retention) (loss expiry.
 	after, longest := expiry.Horizon{Time: before.Time, Retention: next}, next.Longest(before.Retention)
 	var err error
 	if longest.Replays != next.Replays {
-		err = c.eachEnded(ctx, func(s *Summary) {
+		err = c.Directory.EachEnded(ctx, func(s *Summary) {
 			if (s.Recorded || s.Replay) && !s.RecordingExpired(before.Time, before.Replays) && s.RecordingExpired(after.Time, after.Replays) {
 				if loss.Recordings++; s.Kept.Active() {
 					loss.Kept++
@@ -41,25 +40,6 @@ func (c *Control) WouldExpire(ctx context.Context, next Retention) (loss expiry.
 	}
 	loss.Partial = err != nil
 	return loss
-}
-
-// eachEnded visits the ended rooms in the directory and the archive. It continues after a room that it cannot read.
-func (c *Control) eachEnded(ctx context.Context, visit func(*Summary)) (failure error) {
-	listed := c.List(room.Ended)
-	for _, e := range listed.Entries() {
-		visit(&e.Summary)
-	}
-	err := eventlog.ScanAll(ctx, c.cfg.Log.Table(ArchiveStream), archivedPrefix, eventlog.ScanMax, func(rows []eventlog.Row) error {
-		for _, row := range rows {
-			if e, err := c.readArchived(archivedRoom(row.Key), row.Value); err != nil {
-				failure = err
-			} else if !listed.Has(e) {
-				visit(&e.Summary)
-			}
-		}
-		return nil
-	})
-	return errors.Join(failure, err)
 }
 
 // eachEndedState visits the states of the ended rooms. It continues after a room that it cannot read.
@@ -83,7 +63,7 @@ func (c *Control) eachEndedState(ctx context.Context, visit func(*room.State)) (
 
 // endedState returns the state of a room, or nil if the room has not ended. A room stays in the directory until it has been compacted.
 func (c *Control) endedState(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
-	summary, listed := c.Room(id)
+	summary, listed := c.Directory.Room(id)
 	if listed && summary.State != room.Ended {
 		return nil, nil
 	}

@@ -42,7 +42,7 @@ func TestLeapDestroysNoRoom(t *testing.T) {
 		leap.Store(int64(60 * expiry.Grace))
 		time.Sleep(2*visitEvery + tidyEvery)
 		leap.Store(0)
-		if _, listed := n.Room(ended); !listed || !n.get(ended).Erased.At.IsZero() || n.get(scheduled).Phase != room.Scheduled {
+		if _, listed := n.Directory.Room(ended); !listed || !n.get(ended).Erased.At.IsZero() || n.get(scheduled).Phase != room.Scheduled {
 			t.Errorf("the ended room is listed: %v, and erased at %v; the scheduled room is %v", listed, n.get(ended).Erased.At, n.get(scheduled).Phase)
 		}
 	})

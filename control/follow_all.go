@@ -97,7 +97,7 @@ func (r *allRoomsReader) deliverUpTo(ctx context.Context, upTo uint64, heads []e
 		r.onStart = nil
 	}
 	if r.logReplaced {
-		for _, s := range r.c.Rooms() {
+		for _, s := range r.c.Directory.Rooms() {
 			if s.EndedAt == nil {
 				heads = append(heads, eventlog.Head{Room: s.ID, Position: eventlog.Position{Seq: s.Seq}})
 			}

@@ -282,19 +282,19 @@ func TestRetired(t *testing.T) {
 		one.series(`rotunda_rooms{state="ended"} 2`)
 		later.Store(int64(lobby.EndedFor - time.Hour))
 		time.Sleep(2 * tidyEvery)
-		if rooms := two.Rooms(); len(rooms) != 3 {
+		if rooms := two.Directory.Rooms(); len(rooms) != 3 {
 			t.Errorf("rooms before the time: %+v", rooms)
 		}
 		later.Store(int64(lobby.EndedFor + retireSpread))
 		time.Sleep(2 * tidyEvery)
 		for _, n := range []*node{one, two} {
-			for _, r := range n.Rooms() {
+			for _, r := range n.Directory.Rooms() {
 				if r.ID == id {
 					t.Errorf("%s: still in the directory: %+v", n.cfg.Node, r)
 				}
 			}
 		}
-		if !slices.ContainsFunc(two.Rooms(), func(s Summary) bool { return s.ID == kept && len(s.Barred) == 1 }) {
+		if !slices.ContainsFunc(two.Directory.Rooms(), func(s Summary) bool { return s.ID == kept && len(s.Barred) == 1 }) {
 			t.Error("a room that others' bans are read from has left the directory")
 		}
 		if s := two.get(id); s.Phase != room.Ended {

@@ -251,7 +251,7 @@ func (o *overlays) appendPending(ctx context.Context, id rotunda.RoomID) error {
 			if err := f.adopt(entries); err != nil {
 				return translate(id, err)
 			}
-			o.c.directory.note(o.c, next.Summary())
+			o.c.Directory.Note(next.Summary())
 			o.c.announceUrgent(f, events)
 			o.c.cfg.Logger.Info("appended offline decisions to the log", "room", id, "events", len(entries))
 		case !errors.Is(err, eventlog.ErrConflict):

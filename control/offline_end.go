@@ -17,7 +17,7 @@ func (c *Control) EndPending(id rotunda.RoomID) bool {
 
 // RoomsWithOverlay is like Rooms, but lists a room as ended if an offline decision has ended it.
 func (c *Control) RoomsWithOverlay() []Summary {
-	all := c.Rooms()
+	all := c.Directory.Rooms()
 	for i, s := range all {
 		if s.State == room.Ended {
 			continue
@@ -31,7 +31,7 @@ func (c *Control) RoomsWithOverlay() []Summary {
 
 // LiveRooms returns the live rooms, apart from those that an offline decision has ended. The caller must not modify the entries.
 func (c *Control) LiveRooms() []*lobby.Entry {
-	live := c.List(room.Live)
+	live := c.Directory.List(room.Live)
 	return slices.DeleteFunc(slices.Clone(live.Entries()), func(e *lobby.Entry) bool { return c.EndPending(e.ID) })
 }
 

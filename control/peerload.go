@@ -176,7 +176,7 @@ func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opene
 // candidatePeers returns the peers to try, in order: the room's home, its standby, this region's nodes, then the
 // others.
 func (fs *followers) candidatePeers(id rotunda.RoomID) []rotunda.NodeID {
-	s, _ := fs.c.Room(id)
+	s, _ := fs.c.Directory.Room(id)
 	rank := func(m rotunda.Member) int {
 		switch {
 		case m.ID == s.Home:

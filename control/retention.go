@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/directory"
 	"rotunda/control/eventlog"
 	"rotunda/control/expiry"
 	"rotunda/control/lobby"
@@ -84,7 +85,7 @@ func (c *Control) Maintains(stream rotunda.RoomID) bool { return c.maintenance.r
 // finalizeEnded compacts the ended rooms in the directory.
 func (m *maintenance) finalizeEnded(ctx context.Context, r *retentionState) {
 	listed, n := map[rotunda.RoomID]uint64{}, 0
-	for _, s := range m.c.Rooms() {
+	for _, s := range m.c.Directory.Rooms() {
 		if s.State != room.Ended || s.EndedAt == nil || m.cfg.Now().Before(r.skipUntil[s.ID]) {
 			continue
 		}
@@ -157,9 +158,9 @@ func (m *maintenance) finalize(ctx context.Context, id rotunda.RoomID) error {
 	case err != nil || o.state.Erased.At.IsZero():
 		return err
 	case len(o.state.Summary().Barred) > 0:
-		return m.c.replaceArchived(ctx, id, nil, func(*lobby.Entry) bool { return true })
+		return m.c.Directory.ReplaceArchived(ctx, id, nil, func(*lobby.Entry) bool { return true })
 	}
-	return m.unlist(ctx, id, o.tail.At.Seq)
+	return m.c.Directory.Unlist(ctx, id, o.tail.At.Seq)
 }
 
 // Erase permanently removes names and text from a room. They disappear from every node's state immediately, and from
@@ -208,7 +209,7 @@ func (m *maintenance) eraseExpired(ctx context.Context, r *retentionState) {
 
 // eraseRestored erases the listed rooms that a backup has brought back after their erasure. eraseIfExpired finds the others.
 func (m *maintenance) eraseRestored(ctx context.Context) {
-	all := m.c.List("")
+	all := m.c.Directory.List("")
 	for _, e := range all.Entries() {
 		if e.Title != "" && m.wasErased(e.ID) && m.responsibleFor(e.ID) {
 			m.report(ctx, jobstatus.RoomRetention, e.ID, m.c.Erase(ctx, e.ID, room.Actor{System: true}))
@@ -224,8 +225,8 @@ func (m *maintenance) wasErased(id rotunda.RoomID) bool {
 func (m *maintenance) unarchiveExpired(ctx context.Context, s *room.State) error {
 	ctx, cancel := context.WithTimeout(ctx, m.c.Timeout(commandMax))
 	defer cancel()
-	return m.c.replaceArchived(ctx, s.ID, nil, func(e *lobby.Entry) bool {
-		return !s.Erased.At.IsZero() || unlistedAt(&e.Summary, m.c.horizon())
+	return m.c.Directory.ReplaceArchived(ctx, s.ID, nil, func(e *lobby.Entry) bool {
+		return !s.Erased.At.IsZero() || directory.UnlistedAt(&e.Summary, m.c.horizon())
 	})
 }
 
@@ -245,7 +246,7 @@ func (c *Control) compactedEnd(ctx context.Context, id rotunda.RoomID) (*room.St
 }
 
 func (m *maintenance) eraseIfExpired(ctx context.Context, id rotunda.RoomID) error {
-	if s, listed := m.c.Room(id); listed && s.State != room.Ended {
+	if s, listed := m.c.Directory.Room(id); listed && s.State != room.Ended {
 		return nil
 	}
 	s, err := m.c.compactedEnd(ctx, id)

@@ -33,8 +33,8 @@ func TestRecordedRoomsStayInTheDirectory(t *testing.T) {
 		}{{lobby.EndedFor + retireSpread, 2}, {kept, 0}} {
 			skew.Store(int64(step.after))
 			time.Sleep(2 * tidyEvery)
-			if _, listed := n.Room(deleted); listed || len(n.Rooms()) != step.rooms {
-				t.Errorf("after %v the directory has %+v, want %d recorded rooms", step.after, n.Rooms(), step.rooms)
+			if _, listed := n.Directory.Room(deleted); listed || len(n.Directory.Rooms()) != step.rooms {
+				t.Errorf("after %v the directory has %+v, want %d recorded rooms", step.after, n.Directory.Rooms(), step.rooms)
 			}
 		}
 	})
@@ -58,9 +58,9 @@ func TestKeptReplaysStayInTheArchive(t *testing.T) {
 		time.Sleep(finalizeAfter + 2*retainEvery)
 		skew.Store(int64(53 * lobby.EndedFor))
 		time.Sleep(2 * retainEvery)
-		_, listed := n.Room(id)
-		_, found := n.Find(t.Context(), id)
-		if used, err := n.KeptBytes(t.Context(), "ada", "", false); listed || !found || used != 7 || err != nil {
+		_, listed := n.Directory.Room(id)
+		_, found := n.Directory.Find(t.Context(), id)
+		if used, err := n.Directory.KeptBytes(t.Context(), "ada", "", false); listed || !found || used != 7 || err != nil {
 			t.Errorf("a year later: in the directory: %v, found: %v, %d bytes, %v; want 7 bytes in the archive", listed, found, used, err)
 		}
 	})

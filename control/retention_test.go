@@ -95,7 +95,7 @@ func TestRetention(t *testing.T) {
 		if r, err := eventlog.Verify(t.Context(), log, id); err != nil || r.Err != nil {
 			t.Errorf("verify: %+v, %v", r, err)
 		}
-		if _, listed := nodes[0].Room(id); listed {
+		if _, listed := nodes[0].Directory.Room(id); listed {
 			t.Error("an erased room is listed")
 		}
 	})
@@ -138,7 +138,7 @@ func TestErase(t *testing.T) {
 		}
 		synctest.Wait()
 		for _, n := range []*node{here, there} {
-			if s, listed := n.Room(id); listed {
+			if s, listed := n.Directory.Room(id); listed {
 				t.Errorf("an erased room is listed: %+v\n%s", s, n.said)
 			}
 		}

@@ -18,17 +18,16 @@ import (
 // locksMax is how many rooms' locks are kept beyond those of rooms that are in the directory or followed.
 const locksMax = 1024
 
-// locks are what this node knows of fenced rooms: how to open them, or that they are none of its business.
+// locks holds the keys of the restricted rooms that this node can read.
 type locks struct {
 	mu     sync.Mutex // guards what follows
 	inside map[rotunda.RoomID]*residency.Lock
-	made   map[rotunda.RoomID]bool          // of those inside: by this node, and not met in the log yet
-	away   map[rotunda.RoomID]rotunda.Fence // in the directory, and not for this node
+	made   map[rotunda.RoomID]bool // of those inside: by this node, and not met in the log yet
 }
 
 func newLocks() *locks {
 	return &locks{
-		inside: map[rotunda.RoomID]*residency.Lock{}, made: map[rotunda.RoomID]bool{}, away: map[rotunda.RoomID]rotunda.Fence{},
+		inside: map[rotunda.RoomID]*residency.Lock{}, made: map[rotunda.RoomID]bool{},
 	}
 }
 
@@ -49,8 +48,8 @@ func (c *Control) Fence(id rotunda.RoomID) (f rotunda.Fence, known bool) {
 	if l := c.locks.inside[id]; l != nil {
 		return l.Fence(), true
 	}
-	f, known = c.locks.away[id]
-	return f, known
+	f = c.Directory.Outside(id)
+	return f, f != nil
 }
 
 // Regions lists the regions that a room may be kept in: those that ever had a node with a key. It costs a read of the log. Errors:
@@ -75,8 +74,9 @@ func (c *Control) Enter(ctx context.Context, id rotunda.RoomID) error {
 		return nil
 	}
 	c.locks.mu.Lock()
-	inside, away := c.locks.inside[id], c.locks.away[id]
+	inside := c.locks.inside[id]
 	c.locks.mu.Unlock()
+	away := c.Directory.Outside(id)
 	switch {
 	case inside != nil:
 		return nil
@@ -132,8 +132,9 @@ func (c *Control) lock(id rotunda.RoomID, envelope []byte) (*residency.Lock, err
 		return known, err
 	}
 	c.locks.mu.Lock()
-	known, away := c.locks.inside[id], c.locks.away[id]
+	known := c.locks.inside[id]
 	c.locks.mu.Unlock()
+	away := c.Directory.Outside(id)
 	if known == nil && away != nil && !away.Holds(c.cfg.Region) { // a node of the region may have received the key since
 		return nil, &Outside{Fence: away}
 	}
@@ -255,19 +256,6 @@ func (c *Control) readSummary(id rotunda.RoomID, b []byte) (s Summary, err error
 	return s, err
 }
 
-// markUnavailable remembers which rooms of the directory are none of this node's; with reset there are no others.
-func (l *locks) setAway(reset bool, away map[rotunda.RoomID]rotunda.Fence, retired []rotunda.RoomID) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if reset {
-		clear(l.away)
-	}
-	maps.Copy(l.away, away)
-	for _, id := range retired {
-		delete(l.away, id)
-	}
-}
-
 // tidy forgets locks that nobody needs, where there are many. Whoever opens such a room finds its lock in the log again.
 func (l *locks) tidy(needed func(rotunda.RoomID) bool) {
 	l.mu.Lock()
@@ -290,8 +278,6 @@ func (c *Control) needsLock(id rotunda.RoomID) bool {
 	c.followers.mu.Lock()
 	_, followed := c.followers.rooms[id]
 	c.followers.mu.Unlock()
-	c.directory.mu.Lock()
-	defer c.directory.mu.Unlock()
-	_, listed := c.directory.rooms[id]
+	_, listed := c.Directory.Room(id)
 	return followed || listed
 }

@@ -163,7 +163,7 @@ func fencedRoomIsSealed(t *testing.T, log *faulty) {
 	if _, err := startWith(t, Config{Log: log, Node: "keyless", Region: "here"}).Regions(t.Context()); !errors.Is(err, ErrNoFence) {
 		t.Errorf("regions without a key: %v", err)
 	}
-	if rooms := out.Rooms(); len(rooms) != 0 {
+	if rooms := out.Directory.Rooms(); len(rooms) != 0 {
 		t.Errorf("outside lists %v", rooms)
 	}
 	if err := out.Enter(t.Context(), id); !errors.As(err, &outside) {
@@ -176,7 +176,7 @@ func fencedRoomIsSealed(t *testing.T, log *faulty) {
 		t.Fatalf("opened anew: %v", err)
 	}
 	waitFor("inside lists it", func() bool {
-		rooms := late.Rooms()
+		rooms := late.Directory.Rooms()
 		return len(rooms) == 1 && strings.HasPrefix(rooms[0].Title, "Secret title") && len(rooms[0].Regions) == 2
 	})
 	events, err := late.Record(t.Context(), id, 0)

@@ -58,7 +58,7 @@ func (m *maintenance) dueSeries() []rotunda.RoomID {
 		return nil
 	}
 	var due []rotunda.RoomID
-	all := m.c.List("")
+	all := m.c.Directory.List("")
 	for _, e := range all.Entries() {
 		if e.Repeat.Rule != "" && len(due) < seriesScanMax && (e.State == room.Ended || e.State == room.Scheduled && m.ownerGone(e.Repeat)) {
 			due = append(due, e.ID)
@@ -104,7 +104,7 @@ func (m *maintenance) advanceSeries(ctx context.Context, id rotunda.RoomID) erro
 // determines the ID, so the log accepts only one node's attempt and the others get the existing room.
 func (m *maintenance) createNext(ctx context.Context, s *room.State) (rotunda.RoomID, error) {
 	host, cmd, ok, err := s.NextOccurrence(m.cfg.Now(), func(u rotunda.UserID, since time.Time) bool {
-		return m.c.Barred(s.Series.Repeat.Host, u) || m.cfg.UserGone != nil && m.cfg.UserGone(u, since)
+		return m.c.Directory.Barred(s.Series.Repeat.Host, u) || m.cfg.UserGone != nil && m.cfg.UserGone(u, since)
 	})
 	if err != nil || !ok {
 		return "", err
@@ -130,7 +130,7 @@ func (c *Control) CurrentOccurrence(ctx context.Context, s *room.State) (*room.S
 		return nil, nil
 	}
 	for _, phase := range []room.Phase{room.Scheduled, room.Live} {
-		for _, e := range c.occurrences(series) {
+		for _, e := range c.Directory.Occurrences(series) {
 			if e.State == phase && e.ID != s.ID {
 				id = e.ID
 			}

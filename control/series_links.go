@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"rotunda/control/lobby"
 	"rotunda/control/room"
 )
 
@@ -23,13 +22,9 @@ func (c *Control) EndLinks(ctx context.Context, s *room.State) error {
 	if !ok {
 		return nil
 	}
-	series := s.Series.ID()
-	listed := lobby.NewIndex("", c.occurrences(series))
-	other := func(e *lobby.Entry) bool { return e.Series == series && e.ID != s.ID }
-	prefixes := []string{lobby.RestrictedPrefix, lobby.UserPrefix(s.Admission.Creator)}
-	found, err := c.search(ctx, archiveSearch{prefixes, "", examinedMax, c.unlisted(listed, other)})
-	for _, e := range slices.Concat(listed.Entries(), found.rooms) {
-		if !other(e) {
+	rooms, err := c.Directory.SeriesRooms(ctx, s.Series.ID(), s.Admission.Creator)
+	for _, e := range rooms {
+		if e.ID == s.ID {
 			continue
 		}
 		follow := cmd

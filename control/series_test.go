@@ -32,7 +32,7 @@ func (n *node) wantSuccessor(first rotunda.RoomID) {
 	n.t.Helper()
 	s := n.get(first)
 	next, err := n.CurrentOccurrence(n.t.Context(), s)
-	if rooms := n.Rooms(); err != nil || next == nil || len(rooms) != 2 || s.AwaitsNext() {
+	if rooms := n.Directory.Rooms(); err != nil || next == nil || len(rooms) != 2 || s.AwaitsNext() {
 		n.t.Fatalf("next = %v, %v; rooms: %+v", next, err, rooms)
 	}
 	if got := next.Details.StartsAt.Sub(s.Details.StartsAt); got != 7*24*time.Hour || next.ID.Private() != first.Private() || next.ID.Fenced() != first.Fenced() {
@@ -99,7 +99,7 @@ func TestSeriesSurvivesAnOlderNode(t *testing.T) {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		if s, _ := n.Room(id); !s.Cancelled {
+		if s, _ := n.Directory.Room(id); !s.Cancelled {
 			t.Errorf("summary = %+v, want a cancelled room", s)
 		}
 		time.Sleep(finalizeAfter + 2*retainEvery)
@@ -119,8 +119,8 @@ func TestSeriesOfAGoneUserStops(t *testing.T) {
 				n.do(id, ada, room.End{})
 			}
 			time.Sleep(2 * seriesEvery)
-			if s := n.get(id); s.Phase != room.Ended || s.Cancelled() == live || s.Series.Active() || len(n.Rooms()) != 1 {
-				t.Errorf("live = %v: rooms = %+v", live, n.Rooms())
+			if s := n.get(id); s.Phase != room.Ended || s.Cancelled() == live || s.Series.Active() || len(n.Directory.Rooms()) != 1 {
+				t.Errorf("live = %v: rooms = %+v", live, n.Directory.Rooms())
 			}
 		})
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/directory"
 	"rotunda/control/eventlog"
 	"rotunda/control/residency"
 	"rotunda/control/room"
@@ -159,10 +160,10 @@ func (c *Control) snapshotOf(o opened) (eventlog.Snapshot, error) {
 func (m *maintenance) retireEnded(ctx context.Context) {
 	m.c.locks.tidy(m.c.needsLock)
 	horizon, n := m.c.horizon(), 0
-	for _, s := range m.c.Rooms() {
+	for _, s := range m.c.Directory.Rooms() {
 		spread := horizon
 		spread.Time = horizon.Time.Add(-m.c.share(s.ID, retireSpread))
-		if s.State != room.Ended || s.EndedAt == nil || !unlistedAt(&s, spread) {
+		if s.State != room.Ended || s.EndedAt == nil || !directory.UnlistedAt(&s, spread) {
 			continue
 		}
 		if len(s.Barred) > 0 { // nodes read the bans for the host's other rooms from the directory
@@ -172,7 +173,7 @@ func (m *maintenance) retireEnded(ctx context.Context) {
 			return
 		}
 		rctx, cancel := context.WithTimeout(ctx, m.c.Timeout(commandMax))
-		err := m.unlist(rctx, s.ID, s.Seq)
+		err := m.c.Directory.Unlist(rctx, s.ID, s.Seq)
 		cancel()
 		m.report(ctx, jobstatus.RoomRetention, s.ID, err)
 	}

@@ -197,7 +197,7 @@ func (m *maintenance) visit(ctx context.Context) error {
 func (m *maintenance) toVisit(next map[rotunda.RoomID]time.Time) []rotunda.RoomID {
 	now := m.cfg.Now()
 	open := map[rotunda.RoomID]bool{}
-	for _, s := range m.c.Rooms() {
+	for _, s := range m.c.Directory.Rooms() {
 		if s.State == room.Ended {
 			continue
 		}

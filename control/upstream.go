@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"rotunda"
+	"rotunda/control/directory"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
 )
@@ -124,20 +125,20 @@ func (c *Control) offlineProof(s *room.State, a room.Actor, cmd room.Command) (p
 // EdgeView identifies the version of a room's summary that an edge has received.
 type EdgeView struct {
 	seq  uint64
-	bans *hostBans
+	bans *directory.HostBans
 }
 
 // HeadForEdge returns a room's entry in the directory if it may have changed since seen, and updates seen. The summary lists the
 // host's bans from all of their rooms, because an edge does not have the rooms that hold them.
 func (c *Control) HeadForEdge(id rotunda.RoomID, seen *EdgeView) (head eventlog.Head, changed bool) {
-	s, listed := c.Room(id)
-	now := EdgeView{s.Seq, c.directory.bans.Load()}
+	s, listed := c.Directory.Room(id)
+	now := EdgeView{s.Seq, c.Directory.Bans()}
 	if !listed || now == *seen {
 		return head, false
 	}
 	s.Barred = nil
 	owner := cmp.Or(s.Owner, s.Host)
-	for _, u := range slices.Sorted(maps.Keys(c.directory.hostBans()[owner])) {
+	for _, u := range slices.Sorted(maps.Keys((*now.bans)[owner])) {
 		s.Barred = append(s.Barred, room.Bar{Host: owner, User: u})
 	}
 	summary, err := c.sealSummary(s)

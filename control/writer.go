@@ -158,7 +158,7 @@ func (wr *writer) create(ctx context.Context, a room.Actor, cmd room.Create) (*r
 		budget.Stored(ctx, budget.RecordBytes(b.Records...)+int64(len(b.Summary)))
 		wr.c.locks.kept(s.ID)
 		wr.logLifecycle(s, events)
-		wr.c.directory.note(wr.c, next.Summary())
+		wr.c.Directory.Note(next.Summary())
 		return next, nil
 	}
 	return nil, errContended
@@ -215,7 +215,7 @@ func (wr *writer) append(ctx context.Context, f *follower, next *room.State, at 
 	f.adopt(entries)
 	wr.c.announceUrgent(f, events)
 	wr.logLifecycle(next, events)
-	wr.c.directory.note(wr.c, next.Summary())
+	wr.c.Directory.Note(next.Summary())
 	wr.c.maintenance.wantSnapshot(f)
 	wr.c.maintenance.wantNext(next)
 	wr.c.maintenance.wantLinksEnded(next, events)

@@ -112,7 +112,7 @@ func (d yearData) generate(b *testing.B) (backup, recordings string) {
 		}
 		s, err := simulateRoom(b, c, plan)
 		if err == nil && i >= endedListedMax {
-			c.directory.note(c, s.Summary())
+			c.Directory.Note(s.Summary())
 			err = c.maintenance.archive(b.Context(), lobby.NewEntry(s.Summary(), nil), true)
 		}
 		if err == nil && plan.replay {

@@ -217,7 +217,7 @@ func (n *Node) logState() (state membership.LogState) {
 	if s := n.services.Load(); s != nil && !s.logClosed.Load() {
 		state.ID = s.log.ID()
 		state.Rooms = func() int {
-			all := s.control.List("")
+			all := s.control.Directory.List("")
 			return len(all.Entries())
 		}
 	}

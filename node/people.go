@@ -77,7 +77,7 @@ func openSignIn(cfg config.OIDC, n network.Network, board *dependency.Board, log
 
 // hasRooms implements people.Config.HasRooms.
 func (s *services) hasRooms(ctx context.Context, u rotunda.UserID) bool {
-	index, complete := s.control.RoomsOf(ctx, u, 1)
+	index, complete := s.control.Directory.RoomsOf(ctx, u, 1)
 	return !complete || len(index.Entries()) > 0
 }
 

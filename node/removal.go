@@ -13,7 +13,7 @@ import (
 // holdings implements admin.Services.Holdings.
 func (n *Node) holdings(ctx context.Context) (admin.Holdings, error) {
 	s, cfg := n.services.Load(), n.settings.Load().cfg
-	restricted, err := s.control.RestrictedElsewhere(ctx)
+	restricted, err := s.control.Directory.RestrictedElsewhere(ctx)
 	holders, failure := backup.Holders(ctx, s.log.Table(backup.Stream), cfg)
 	return admin.Holdings{BackupDir: cfg.Backup.To, BackupHolders: holders, Restricted: restricted}, errors.Join(err, failure)
 }

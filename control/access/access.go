@@ -135,7 +135,7 @@ func Cacheable(s *room.State) bool {
 
 // Banned reports whether a user is banned from a room, from all rooms of its host, or from the mesh.
 func (r *Registry) Banned(s *room.State, u rotunda.UserID) bool {
-	return u != "" && (s.Banned(u) || r.control.Barred(s.Owner(), u) || r.people.Banned(u))
+	return u != "" && (s.Banned(u) || r.control.Directory.Barred(s.Owner(), u) || r.people.Banned(u))
 }
 
 // BannedHolder returns a user who holds a current link of the room and is banned from the mesh or from all of the owner's rooms, or "".
@@ -143,7 +143,7 @@ func (r *Registry) BannedHolder(s *room.State) rotunda.UserID {
 	if !s.HasEntrants() {
 		return ""
 	}
-	for u := range r.control.BarredBy(s.Owner()) {
+	for u := range r.control.Directory.BarredBy(s.Owner()) {
 		if s.HoldsLink(u) {
 			return u
 		}
@@ -159,7 +159,7 @@ func (r *Registry) BannedHolder(s *room.State) rotunda.UserID {
 // RoomBan returns a *room.BanError if the holder of a token is banned from a room or from all rooms of its host. The bans of earlier
 // guests in the holder's browser count too, unless the holder owns the room or is on its stage.
 func (r *Registry) RoomBan(s *room.State, c token.Claims) error {
-	banned := func(u rotunda.UserID) bool { return s.Banned(u) || r.control.Barred(s.Owner(), u) }
+	banned := func(u rotunda.UserID) bool { return s.Banned(u) || r.control.Directory.Barred(s.Owner(), u) }
 	switch {
 	case banned(c.User):
 		removal, _ := s.Removed(c.User)

@@ -28,7 +28,7 @@ func (r *Registry) Horizon(s *room.State, h Holder, stay room.Stay) time.Time {
 // trackBans records which mesh-wide and host-wide bans have ended.
 func (r *Registry) trackBans() {
 	active := map[room.Bar]bool{}
-	for b := range r.control.AllBarred {
+	for b := range r.control.Directory.AllBarred {
 		active[b] = true
 	}
 	for u := range r.people.AllBans {

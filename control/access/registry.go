@@ -155,7 +155,7 @@ func (r *Registry) Run(ctx context.Context) error {
 			return nil
 		case <-r.people.Changed():
 			changes = r.people.TakeChanges()
-		case <-r.control.BarredChanged():
+		case <-r.control.Directory.BarredChanged():
 		case <-r.trustChange:
 		}
 		holders := map[*room.State]rotunda.UserID{}

@@ -19,12 +19,12 @@ func (a *API) RemoveBanned(ctx context.Context) {
 	for u, b := range a.cfg.People.AllBans {
 		reasons[u], bans[room.Bar{User: u}] = b.Reason, true
 	}
-	for b := range a.cfg.Control.AllBarred {
+	for b := range a.cfg.Control.Directory.AllBarred {
 		bans[b] = true
 	}
-	rooms := a.cfg.Control.List(room.Live)
+	rooms := a.cfg.Control.Directory.List(room.Live)
 	if !maps.Equal(bans, a.sweptBans) { // other rooms are not loaded, so they are checked only after a new ban
-		a.sweptBans, rooms = bans, a.cfg.Control.List("")
+		a.sweptBans, rooms = bans, a.cfg.Control.Directory.List("")
 	}
 	for _, e := range rooms.Entries() {
 		private := e.Visibility == room.Private
@@ -53,7 +53,7 @@ func (a *API) cancelBannedRooms(ctx context.Context, banned map[rotunda.UserID]s
 		return nil
 	}
 	var errs []error
-	scheduled := a.cfg.Control.List(room.Scheduled)
+	scheduled := a.cfg.Control.Directory.List(room.Scheduled)
 	for _, e := range scheduled.Entries() {
 		if _, ok := banned[e.Host]; !ok {
 			continue

@@ -207,10 +207,10 @@ func (a *Router) AdmitRoom(c token.Claims, host rotunda.UserID) error {
 	}
 	b, all, own := a.budgets.Load(), 0, 0
 	for _, phase := range []room.Phase{room.Scheduled, room.Live} {
-		index := a.cfg.Control.List(phase)
+		index := a.cfg.Control.Directory.List(phase)
 		all += len(index.Entries())
 	}
-	for _, e := range a.cfg.Control.RoomsWith(host) {
+	for _, e := range a.cfg.Control.Directory.RoomsWith(host) {
 		if e.Host == host && e.State != room.Ended {
 			own++
 		}

@@ -102,12 +102,12 @@ func (g *Gateway) subscribe(ctx context.Context, edge peerauth.Peer, id rotunda.
 		if holder, err = g.validHolder(ctx, edge, id, tickets); err != nil {
 			return err
 		}
-	} else if _, listed := g.cfg.Control.Room(id); !listed {
+	} else if _, listed := g.cfg.Control.Directory.Room(id); !listed {
 		if head, err := g.cfg.Log.Head(ctx, id); err != nil || head.Seq == 0 {
 			return err // requests for rooms that do not exist must not use up the edge's share
 		}
 	}
-	if listed, _ := g.cfg.Control.Room(id); listed.State != room.Live && !g.Serves(edge.ID, id) {
+	if listed, _ := g.cfg.Control.Directory.Room(id); listed.State != room.Live && !g.Serves(edge.ID, id) {
 		_, _ = g.cfg.Control.Get(ctx, id) // applies the deletions of users, which an edge cannot do; the edge's own read reports any error
 	}
 	g.mu.Lock()
@@ -172,7 +172,7 @@ func (g *Gateway) unsubscribe(e *edgeState, id rotunda.RoomID) {
 
 // connect replaces an edge's feed, and returns the new one with its first update.
 func (g *Gateway) connect(id rotunda.NodeID) (*edgeState, *backlog, update) {
-	live := g.cfg.Control.List(room.Live)
+	live := g.cfg.Control.Directory.List(room.Live)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.publishMesh()

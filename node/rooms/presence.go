@@ -89,7 +89,7 @@ func (rs *Rooms) audiences() map[*audience.Room]bool {
 	for id, r := range rs.served {
 		reports, assigned := rs.homes[id]
 		if assigned && !reports {
-			s, _ := rs.cfg.Control.Room(id)
+			s, _ := rs.cfg.Control.Directory.Room(id)
 			reports = edges[s.Home]
 		}
 		all[r.audience] = reports

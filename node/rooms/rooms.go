@@ -222,14 +222,14 @@ const recoverTimeout = 10 * time.Second
 // node. The other nodes learn from this that its microphone sessions are gone and that its programs start again. Call
 // Recover before the first session opens.
 func (rs *Rooms) Recover(ctx context.Context) {
-	if !wait.Receive(ctx, rs.cfg.Control.RoomsChanged()) { // signals that the list of rooms has been loaded
+	if !wait.Receive(ctx, rs.cfg.Control.Directory.RoomsChanged()) { // signals that the list of rooms has been loaded
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, recoverTimeout)
 	defer cancel()
 	var g errgroup.Group
 	g.SetLimit(8)
-	for _, s := range rs.cfg.Control.Rooms() {
+	for _, s := range rs.cfg.Control.Directory.Rooms() {
 		if s.State == room.Live || s.Backstage {
 			g.Go(func() error { return rs.recoverRoom(ctx, s) })
 		}
@@ -263,11 +263,11 @@ func (rs *Rooms) Run(ctx context.Context) error {
 	g.Go(func() error { return slices.Concat(rs.clocks, rs.chores).run(ctx, rs.cfg.NewTimer) })
 	var seen uint64
 	for {
-		if placed := rs.cfg.Control.Placements(); placed != seen {
+		if placed := rs.cfg.Control.Directory.Placements(); placed != seen {
 			seen = placed
 			rs.syncHomes()
 		}
-		if !wait.Receive(ctx, rs.cfg.Control.RoomsChanged()) {
+		if !wait.Receive(ctx, rs.cfg.Control.Directory.RoomsChanged()) {
 			return g.Wait()
 		}
 	}
@@ -275,7 +275,7 @@ func (rs *Rooms) Run(ctx context.Context) error {
 
 // syncHomes holds the rooms whose home or standby this node is, and releases the others.
 func (rs *Rooms) syncHomes() {
-	live := rs.cfg.Control.List(room.Live)
+	live := rs.cfg.Control.Directory.List(room.Live)
 	mine := map[rotunda.RoomID]bool{}
 	for _, s := range live.Entries() {
 		if s.Home == rs.cfg.Node || s.Standby == rs.cfg.Node {

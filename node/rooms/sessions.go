@@ -78,7 +78,7 @@ func (rs *Rooms) admit(ctx context.Context, r *server, u rotunda.UserID, pass st
 		switch {
 		case !a.allows(state, u):
 			return room.ErrNotLive
-		case rs.cfg.Control.Barred(state.Owner(), u):
+		case rs.cfg.Control.Directory.Barred(state.Owner(), u):
 			return room.ErrBanned
 		}
 		if u != "" && state.Passes(u, pass) {

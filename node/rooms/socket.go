@@ -189,7 +189,7 @@ func (rs *Rooms) applyGrant(ctx context.Context, r *server, actor room.Actor) er
 	if err != nil || !actor.Grant {
 		return err
 	}
-	actor.Barred = rs.cfg.Control.Barred(state.Owner(), actor.User)
+	actor.Barred = rs.cfg.Control.Directory.Barred(state.Owner(), actor.User)
 	if events, _ := state.Decide(r.cfg.Mesh.Now(), actor, room.Claim{}); len(events) == 0 {
 		return nil
 	}

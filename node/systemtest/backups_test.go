@@ -44,7 +44,7 @@ func TestEveryFeatureSurvivesARestore(t *testing.T) {
 	if status, text := m.Nth(0).AdminRequest("POST", "/v1/log/restore", bytes.NewReader(file)); status != http.StatusNoContent {
 		t.Fatalf("restore: %d %s", status, text)
 	}
-	m.Await("the lobby lists the room", func() bool { return len(m.Nth(0).Parts().Control.Rooms()) == 1 })
+	m.Await("the lobby lists the room", func() bool { return len(m.Nth(0).Parts().Control.Directory.Rooms()) == 1 })
 	wantSameReads(t, before, read())
 	m.Nth(0).WantRecovery(guest, key)
 }
@@ -115,7 +115,7 @@ func awaitEveryFeature(r meshtest.UsedRoom) (read func() map[string]string) {
 	m, t := r.Mesh, r.Mesh.T()
 	r.Bob = r.Bob.AtNth(0)
 	m.Await("the room is complete", func() bool {
-		s, _ := m.Nth(0).Parts().Control.Room(r.ID)
+		s, _ := m.Nth(0).Parts().Control.Directory.Room(r.ID)
 		head, err := m.Nth(0).Parts().Log.Table(r.ID).Get(t.Context(), "transcript/head")
 		return s.RecordingReady && !s.AttendancePending && err == nil && bytes.Contains(head[0].Value, []byte(`"clean":true`))
 	})

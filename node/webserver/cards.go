@@ -31,7 +31,7 @@ func (s *server) cardOf(ctx context.Context, id rotunda.RoomID) (preview.Preview
 
 // admittedCardOf is cardOf for a request that a private room has admitted.
 func (s *server) admittedCardOf(ctx context.Context, id rotunda.RoomID) (preview.Preview, bool) {
-	summary, ok := s.Control.Find(ctx, id)
+	summary, ok := s.Control.Directory.Find(ctx, id)
 	if !ok || id.Fenced() || summary.State != room.Scheduled && summary.State != room.Live && summary.State != room.Ended { // a summary that cannot be read has none
 		return preview.Preview{}, false
 	}
@@ -58,7 +58,7 @@ func (s *server) admittedCardOf(ctx context.Context, id rotunda.RoomID) (preview
 // cardWithReplay is like cardOf, and also describes the replay of an ended room.
 func (s *server) cardWithReplay(ctx context.Context, id rotunda.RoomID) (preview.Preview, bool) {
 	card, ok := s.cardOf(ctx, id)
-	if summary, listed := s.Control.Find(ctx, id); ok && listed && s.Replays != nil {
+	if summary, listed := s.Control.Directory.Find(ctx, id); ok && listed && s.Replays != nil {
 		card.Replay = s.Replays.Describe(ctx, summary)
 	}
 	return card, ok

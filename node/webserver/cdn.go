@@ -24,7 +24,7 @@ func (s *server) cdnFor(ctx context.Context, id rotunda.RoomID) string {
 	if cdn == "" {
 		return ""
 	}
-	if summary, _ := s.Control.Room(id); summary.State != room.Live || id.Confidential() {
+	if summary, _ := s.Control.Directory.Room(id); summary.State != room.Live || id.Confidential() {
 		return ""
 	}
 	if state, err := s.Control.Get(ctx, id); err != nil || !access.Cacheable(state) {

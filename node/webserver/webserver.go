@@ -160,7 +160,7 @@ func (s *server) endedTag(ctx context.Context, id rotunda.RoomID) string {
 	if id.Confidential() {
 		return ""
 	}
-	if summary, _ := s.Control.Find(ctx, id); summary.State != room.Ended {
+	if summary, _ := s.Control.Directory.Find(ctx, id); summary.State != room.Ended {
 		return ""
 	}
 	return "    <meta name=\"room-ended\" />\n"

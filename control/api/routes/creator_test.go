@@ -53,7 +53,7 @@ func TestWhoMayOpenRooms(t *testing.T) {
 		for setting, want := range map[api.Creator]string{"": c.backend, api.CreatorEveryone: c.everyone, api.CreatorBackend: c.backend,
 			api.CreatorAccounts: c.accounts, api.CreatorScope: c.scope} {
 			n := nodes[setting]
-			before := len(n.control.Rooms())
+			before := len(n.control.Directory.Rooms())
 			a := n.ask("POST", "/v1/rooms", c.token(n), `{"title":"Tides"}`)
 			status := 403
 			if want == created {
@@ -62,7 +62,7 @@ func TestWhoMayOpenRooms(t *testing.T) {
 			if a.status != status || want != created && a.slug() != want {
 				t.Errorf("%s where %q open rooms: %d %s, want %d %s", c.who, setting, a.status, a.raw, status, want)
 			}
-			if rooms := len(n.control.Rooms()); rooms > before && status != 201 {
+			if rooms := len(n.control.Directory.Rooms()); rooms > before && status != 201 {
 				t.Errorf("%s where %q open rooms: refused, and there are %d rooms, %d before", c.who, setting, rooms, before)
 			}
 			if want != created {

@@ -87,7 +87,7 @@ func (a *routes) findHost(ctx context.Context, user rotunda.UserID) (h Host, ok 
 	if user.Valid() != nil {
 		return Host{}, false
 	}
-	index, _ := a.cfg.Control.RoomsOf(ctx, user, hostRoomsMax) // during an outage, the page shows the newer rooms
+	index, _ := a.cfg.Control.Directory.RoomsOf(ctx, user, hostRoomsMax) // during an outage, the page shows the newer rooms
 	if h.Rooms, ok = index.Host(a.asOfNow(lobby.Query{}), user); !ok || a.cfg.People.Banned(user) {
 		return Host{}, false
 	}

@@ -42,7 +42,7 @@ func calendarEvents(t *testing.T, ics string) map[string]map[string]string {
 
 func newHostNode(t *testing.T) *node {
 	n := newNode(t, "n1", new(eventlog.Memory), func(c *api.Config) { c.PublicURL = "https://rooms.example.org" })
-	if _, err := n.control.RoomsNow(t.Context()); err != nil { // from now on, the directory has this node's changes at once
+	if _, err := n.control.Directory.RoomsNow(t.Context()); err != nil { // from now on, the directory has this node's changes at once
 		t.Fatal(err)
 	}
 	return n

@@ -93,7 +93,7 @@ func (a *routes) listRooms(ctx context.Context, in *listCall) (*listResponse, er
 		}
 		after.At = counts.when.UnixMilli()
 		var next *lobby.Seen
-		index := a.cfg.Control.List(room.Live)
+		index := a.cfg.Control.Directory.List(room.Live)
 		rooms, out.Body.Total, next = index.Suggest(q, lobby.Reader{Languages: in.Languages, At: counts.when, Listeners: counts.listeners}, after.Seen, in.Limit)
 		if next != nil {
 			out.Body.NextCursor = suggestionsCursor{after.At, *next}.cursor()
@@ -107,13 +107,13 @@ func (a *routes) listRooms(ctx context.Context, in *listCall) (*listResponse, er
 		if ok {
 			request.After = &lobby.SortKey{Rank: p.Rank, ID: rotunda.RoomID(p.ID)}
 		}
-		page := a.cfg.Control.Page(ctx, request)
+		page := a.cfg.Control.Directory.Page(ctx, request)
 		if rooms, out.Body.Total, out.Body.Incomplete = page.Rooms, page.Total, page.Incomplete; page.Next != nil {
 			out.Body.NextCursor = api.Place{Rank: page.Next.Rank, ID: string(page.Next.ID)}.Cursor()
 		}
 	}
 	out.Body.Rooms = listed(q, rooms, counts.listeners)
-	similar := a.cfg.Control.Lookalikes(rooms)
+	similar := a.cfg.Control.Directory.Lookalikes(rooms)
 	for i, e := range rooms {
 		out.Body.Rooms[i].Lookalike = similar[e.ID]
 		if e.RecordingOwner != "" && e.RecordingOwnerName == "" { // an earlier release wrote the summary

@@ -97,8 +97,8 @@ func nodeWithRooms(tb testing.TB, rooms int) *node {
 		}
 	}
 	n := newNodeOf(tb, control.Config{Log: log, Node: "a"}, log, func(cfg *api.Config) { cfg.Limits.Reads = api.Rate{PerSecond: 1e9, Burst: 1e9} })
-	for shelf := n.control.List(room.Live); len(shelf.Entries()) < rooms; shelf = n.control.List(room.Live) {
-		<-n.control.RoomsChanged()
+	for shelf := n.control.Directory.List(room.Live); len(shelf.Entries()) < rooms; shelf = n.control.Directory.List(room.Live) {
+		<-n.control.Directory.RoomsChanged()
 	}
 	return n
 }

@@ -179,7 +179,7 @@ func (a *routes) patchProfile(ctx context.Context, in *api.BodyOf[profileBody]) 
 
 // renameHost gives a user's scheduled rooms their new name. A failure is only logged, because a room also gets the name when its host starts it.
 func (a *routes) renameHost(ctx context.Context, user rotunda.UserID, name string) {
-	for _, e := range a.cfg.Control.RoomsWith(user) {
+	for _, e := range a.cfg.Control.Directory.RoomsWith(user) {
 		if e.State != room.Scheduled || e.Host != user || e.HostName == name {
 			continue
 		}

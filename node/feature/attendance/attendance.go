@@ -121,7 +121,7 @@ func (s *Service) announceDue(ctx context.Context) {
 	if !s.cfg.Rooms.Available() {
 		return
 	}
-	ended := s.cfg.Rooms.List(room.Ended)
+	ended := s.cfg.Rooms.Directory.List(room.Ended)
 	for _, e := range ended.Entries() {
 		if !e.AttendancePending || e.EndedAt == nil {
 			continue

@@ -95,7 +95,7 @@ func (sv *service) observe(_ *rooms.Room, s *room.State) {
 // stateOf returns a room's state, and an error unless its segments may be served. The state is nil unless the room is public or unlisted.
 // It checks the directory first, so that requests for unknown rooms do not read the log.
 func (sv *service) stateOf(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
-	if _, listed := sv.host.Control.Room(id); !listed || id.Confidential() {
+	if _, listed := sv.host.Control.Directory.Room(id); !listed || id.Confidential() {
 		return nil, control.ErrUnknownRoom
 	}
 	s, err := sv.host.Control.Get(ctx, id)

@@ -73,7 +73,7 @@ func (s *sources) first(ctx context.Context, preferred rotunda.NodeID, number in
 // survey concurrently asks those of the nodes that may have older audio, and passes their answers to done until that returns true. They are
 // the next writers, the nodes that are draining, and the room's home, which buffers the program while the room has listeners.
 func (s *sources) survey(nodes []rotunda.Member, ask func(*mirror) answer, done func(answer) bool) {
-	summary, _ := s.host.Control.Room(s.id)
+	summary, _ := s.host.Control.Directory.Room(s.id)
 	answers, asked := make(chan answer, len(nodes)), 0
 	for i, n := range nodes {
 		task := func(context.Context) { answers <- ask(s.mirrorOf(n.ID)) }

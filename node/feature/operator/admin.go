@@ -121,7 +121,7 @@ func (a *routes) adminHandlers() []admin.Handler {
 		}),
 		AdminEndRoom.Handle(func(r *http.Request, in ReasonRequest) (EndResult, error) {
 			id := rotunda.RoomID(r.PathValue("room"))
-			before, _ := a.cfg.Control.Find(r.Context(), id)
+			before, _ := a.cfg.Control.Directory.Find(r.Context(), id)
 			already := before.State == room.Ended || a.cfg.Control.EndPending(id)
 			err := a.endRoom(r.Context(), id, in.Reason)
 			return EndResult{Room: id, State: room.Ended, Pending: a.cfg.Control.EndPending(id), AlreadyEnded: already}, err

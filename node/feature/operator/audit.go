@@ -37,7 +37,7 @@ func (a *routes) registerAudit() {
 		some, next, err := api.Page(a.auditEntries(*in, in.Limit+1), func(e AuditEntry) api.Place { return auditPlace(&e.Entry) }, in.Cursor, in.Limit)
 		for i, e := range some {
 			if e.Room != "" && !e.Room.Fenced() {
-				s, _ := a.cfg.Control.Find(ctx, e.Room)
+				s, _ := a.cfg.Control.Directory.Find(ctx, e.Room)
 				some[i].RoomTitle = s.Title
 			}
 		}

@@ -184,7 +184,7 @@ func (a *routes) queued(ctx context.Context, all, reports []*people.Report) []Qu
 	for _, shared := range reports {
 		r := *shared
 		merged := a.cfg.People.MergedCount(ctx, r)
-		s, _ := a.cfg.Control.Find(ctx, r.Room)
+		s, _ := a.cfg.Control.Directory.Find(ctx, r.Room)
 		if s.State != "" && a.cfg.Control.EndPending(r.Room) {
 			s.State = room.Ended
 		}
@@ -289,7 +289,7 @@ func (a *routes) ban(ctx context.Context, user rotunda.UserID, reason, name stri
 	if err := a.Audited(ctx, e, err); err != nil {
 		return err
 	}
-	for _, s := range a.cfg.Control.RoomsWith(user) {
+	for _, s := range a.cfg.Control.Directory.RoomsWith(user) {
 		if s.Host != user || s.State != room.Live {
 			continue
 		}

@@ -26,7 +26,7 @@ func (a *routes) names(ctx context.Context, reports []*people.Report, users ...r
 	if len(missing) == 0 {
 		return names
 	}
-	for u, name := range a.eachName(reports, a.cfg.Control.RoomsWith(slices.Collect(maps.Keys(missing))...)) {
+	for u, name := range a.eachName(reports, a.cfg.Control.Directory.RoomsWith(slices.Collect(maps.Keys(missing))...)) {
 		if !missing[u] {
 			continue
 		}

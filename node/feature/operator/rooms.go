@@ -196,7 +196,7 @@ func (a *routes) listLiveRooms(ctx context.Context, in *liveRoomsCall) (*api.Pag
 
 // otherRoom returns the room with an ID, or nil if there is none. While the log is unavailable, it finds only the rooms in the directory.
 func (a *routes) otherRoom(ctx context.Context, id rotunda.RoomID) *otherRoom {
-	if s, ok := a.cfg.Control.Room(id); ok {
+	if s, ok := a.cfg.Control.Directory.Room(id); ok {
 		return &otherRoom{ID: id, Title: s.Title, State: s.State}
 	}
 	if !a.cfg.Control.Available() {
@@ -226,11 +226,11 @@ func (a *routes) liveRooms(ctx context.Context, search string) []*liveRoom {
 			Home: s.Home, Standby: s.Standby, Speakers: s.Speakers, Listeners: listeners[s.ID], Locked: s.Locked, Reports: reports[s.ID], Regions: s.Regions,
 		})
 	}
-	if !a.cfg.Control.HasRoomsElsewhere() {
+	if !a.cfg.Control.Directory.HasRoomsElsewhere() {
 		return all
 	}
 	for _, r := range a.collector.restrictedRooms(ctx) {
-		if _, here := a.cfg.Control.Room(r.ID); here || !sanitize.Contains(search, string(r.ID)) {
+		if _, here := a.cfg.Control.Directory.Room(r.ID); here || !sanitize.Contains(search, string(r.ID)) {
 			continue
 		}
 		if url := a.NodeIn(r.Regions); url != "" {

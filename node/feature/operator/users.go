@@ -114,7 +114,7 @@ func (s *userSearch) ranked() []KnownUser {
 func (a *routes) findUsers(ctx context.Context, text string) usersBody {
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	search, rooms := &userSearch{text: text, key: sanitize.SearchKey(text), found: map[rotunda.UserID]KnownUser{}}, a.cfg.Control.List("")
+	search, rooms := &userSearch{text: text, key: sanitize.SearchKey(text), found: map[rotunda.UserID]KnownUser{}}, a.cfg.Control.Directory.List("")
 	var calls errgroup.Group
 	calls.SetLimit(searchCallsMax)
 	calls.Go(func() error {

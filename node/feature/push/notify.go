@@ -124,7 +124,7 @@ func (n *Notifier) notify(ctx context.Context, kind Kind, s room.Summary, at tim
 
 // due returns the room's current summary, or errObsolete.
 func (b *broadcast) due() (room.Summary, error) {
-	s, _ := b.cfg.Rooms.Room(b.summary.ID)
+	s, _ := b.cfg.Rooms.Directory.Room(b.summary.ID)
 	if at, due := dueAt(b.kind, s, b.cfg.Now()); !due || !at.Equal(b.at) {
 		return s, errObsolete
 	}
@@ -180,7 +180,7 @@ func (b *broadcast) recipients(ctx context.Context, keys []string) (map[webpush.
 	if err != nil {
 		return nil, err
 	}
-	barred := b.cfg.Rooms.BarredBy(b.summary.Host)
+	barred := b.cfg.Rooms.Directory.BarredBy(b.summary.Host)
 	out := map[webpush.Service][]recipient{}
 	for i, row := range rows {
 		u, r := userOf(row.Key), b.current(row)

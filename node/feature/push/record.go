@@ -168,7 +168,7 @@ func (n *Notifier) current(row eventlog.Row) record {
 	})
 	maps.DeleteFunc(r.Hosts, n.deletedSince)
 	maps.DeleteFunc(r.Reminders, func(id rotunda.RoomID, m reminder) bool {
-		s, known := n.cfg.Rooms.Room(id)
+		s, known := n.cfg.Rooms.Directory.Room(id)
 		return known && s.State == room.Ended || !known && m.Until < now
 	})
 	return r

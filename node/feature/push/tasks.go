@@ -88,7 +88,7 @@ func (n *Notifier) pseudonyms(s room.Summary) (all []string) {
 // notifications for whose ID skip returns true, because building one for every live room twice a second is expensive.
 func (n *Notifier) tasks(now time.Time, skip func(id string) bool) (due []task) {
 	for kind, phase := range map[Kind]room.Phase{Started: room.Live, Soon: room.Scheduled} {
-		index := n.cfg.Rooms.List(phase)
+		index := n.cfg.Rooms.Directory.List(phase)
 		for _, e := range index.Entries() {
 			if at, ok := dueAt(kind, e.Summary, now); ok && len(n.services) > 0 && !skip(notificationID(kind, e.Summary.ID, at)) {
 				due = append(due, n.notification(kind, e.Summary, at))
@@ -129,7 +129,7 @@ func (n *Notifier) cleanup(id string, until time.Time, users audience) task {
 		id: id, job: jobs.Job{Expires: until.Add(expiryMargin)},
 		needed: func(ctx context.Context) (bool, error) { return n.exists(ctx, users) },
 		run: func(ctx context.Context, p *progress) error {
-			if _, err := n.cfg.Rooms.RoomsNow(ctx); err != nil { // after a start, the directory may not know yet which rooms have ended
+			if _, err := n.cfg.Rooms.Directory.RoomsNow(ctx); err != nil { // after a start, the directory may not know yet which rooms have ended
 				return err
 			}
 			return n.walk(ctx, users, p.cursor(""), func(keys []string) error {

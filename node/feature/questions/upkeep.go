@@ -84,7 +84,7 @@ func (r *replica) tend(ctx context.Context) {
 		if err != nil || !s.Erased.At.IsZero() {
 			continue
 		}
-		inputs := sweepInputs{seq: s.Seq, refusals: r.sv.host.People.RefusalsVersion(), hostBans: len(r.sv.host.Control.BarredBy(s.Owner()))}
+		inputs := sweepInputs{seq: s.Seq, refusals: r.sv.host.People.RefusalsVersion(), hostBans: len(r.sv.host.Control.Directory.BarredBy(s.Owner()))}
 		var work sweep
 		r.with(func(b *board.Board) {
 			if inputs.changes = b.Changes(); inputs != swept {

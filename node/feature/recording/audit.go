@@ -27,7 +27,7 @@ func audit(ctx context.Context, h *feature.Host, st *store.Store) error {
 	var read time.Time
 	for delay := auditAfter; wait.Sleep(ctx, delay); delay = auditEvery {
 		if read.IsZero() || time.Since(read) >= archiveEvery {
-			if all, err := h.Control.ArchivedRecordings(ctx); err == nil { // otherwise the next round retries
+			if all, err := h.Control.Directory.ArchivedRecordings(ctx); err == nil { // otherwise the next round retries
 				archived, read = all, time.Now()
 			}
 		}
@@ -38,7 +38,7 @@ func audit(ctx context.Context, h *feature.Host, st *store.Store) error {
 				expected = append(expected, s.ID)
 			}
 		}
-		ended := h.Control.List(room.Ended)
+		ended := h.Control.Directory.List(room.Ended)
 		for _, e := range ended.Entries() {
 			add(&e.Summary)
 		}

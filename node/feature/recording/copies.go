@@ -36,12 +36,12 @@ func (c copies) locate(ctx context.Context) []Location {
 		}
 	}
 	var ended []rotunda.RoomID // ended rooms, whose recordings are listed even if no copy is reachable
-	for _, s := range c.host.Control.Rooms() {
+	for _, s := range c.host.Control.Directory.Rooms() {
 		if s.State == room.Ended {
 			ended = append(ended, s.ID)
 		}
 	}
-	archived, _ := c.host.Control.ArchivedRecordings(ctx) // without the log, only reachable copies are listed
+	archived, _ := c.host.Control.Directory.ArchivedRecordings(ctx) // without the log, only reachable copies are listed
 	for _, s := range archived {
 		ended = append(ended, s.ID)
 	}

@@ -163,7 +163,7 @@ func unwritable(board *dependency.Board, data, recordings string) bool {
 
 // recordableElsewhere reports whether another node records a room that this node cannot, or can be chosen to record it.
 func recordableElsewhere(h *feature.Host, st *store.Store, id rotunda.RoomID) bool {
-	s, listed := h.Control.Room(id)
+	s, listed := h.Control.Directory.Room(id)
 	residency, known := h.Control.Fence(id)
 	cores := residency.Within(h.Mesh.Cores())
 	// An edge does not record, and does not learn which nodes are full, so it would keep its standby.

@@ -149,7 +149,7 @@ func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 // published returns the public rooms whose recordings a user has published, the newest first. complete is false if older
 // ones may be missing.
 func (f *feeds) published(ctx context.Context, user rotunda.UserID) (rooms []*lobby.Entry, complete bool) {
-	all, complete := f.host.Control.PublishedBy(ctx, user)
+	all, complete := f.host.Control.Directory.PublishedBy(ctx, user)
 	for _, e := range all {
 		if e.Visibility == "" && !e.ID.Fenced() && !e.ID.Private() {
 			rooms = append(rooms, e)

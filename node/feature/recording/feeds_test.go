@@ -177,7 +177,7 @@ func (st *station) feed(host rotunda.UserID, rooms ...rotunda.RoomID) []feedItem
 	for _, id := range rooms {
 		s, err := st.node.Control.Sync(st.Context(), id)
 		must(st.T, err)
-		for listed, _ := st.node.Control.Room(id); listed.Seq < s.Seq; listed, _ = st.node.Control.Room(id) {
+		for listed, _ := st.node.Control.Directory.Room(id); listed.Seq < s.Seq; listed, _ = st.node.Control.Directory.Room(id) {
 			time.Sleep(time.Millisecond)
 		}
 	}

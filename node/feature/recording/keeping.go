@@ -109,7 +109,7 @@ func (a *routes) keepingOf(ctx context.Context, id rotunda.RoomID) (s *room.Stat
 	}
 	owner, _ := s.RecordingOwner()
 	// Unpublishing starts a new retention period. If those replays did not count here, keeping them in turn would evade the limit.
-	others, err := a.cfg.Control.KeptBytes(ctx, owner, id, !kept.Unpublished.IsZero())
+	others, err := a.cfg.Control.Directory.KeptBytes(ctx, owner, id, !kept.Unpublished.IsZero())
 	if b.Used = others + kept.Bytes; err != nil || b.Kept {
 		return s, b, err
 	}

@@ -33,7 +33,7 @@ type logView struct {
 // ends, and when any user deletes their profile. For a room that is no longer listed, it changes every minute.
 func (l logView) version(id rotunda.RoomID) string {
 	_, forgotten := l.forgotten("")
-	s, ok := l.control.Room(id)
+	s, ok := l.control.Directory.Room(id)
 	if !ok {
 		return l.now().Truncate(time.Minute).String() + forgotten.String()
 	}

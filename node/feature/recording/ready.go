@@ -119,7 +119,7 @@ func (a announcer) finish(w readyWork, s room.Summary, err error) {
 // due returns the rooms whose recordings this node should build now, the most recently ended first. It removes the
 // attempts of rooms that need no further one.
 func (a announcer) due(w readyWork) (due []room.Summary) {
-	now, ended := a.host.Mesh.Now(), a.host.Control.List(room.Ended)
+	now, ended := a.host.Mesh.Now(), a.host.Control.Directory.List(room.Ended)
 	pending, listed := map[rotunda.RoomID]bool{}, map[rotunda.RoomID]bool{}
 	for _, e := range ended.Entries() {
 		if !e.Recorded || e.EndedAt == nil {

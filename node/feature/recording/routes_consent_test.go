@@ -67,7 +67,7 @@ func TestRecordingBelongsToItsStarter(t *testing.T) {
 	n.Want(200, "GET", path+"/recording.opus", apitest.Bearer(t, "backend", func(c *token.Claims) { c.Room, c.Manage = roomID(path), true }), "")
 	n.Want(200, "GET", path+"/recording.opus", ada, "")
 	n.Want(200, "PATCH", path+"/recording", ada, `{"access":"public"}`)
-	if s, _ := n.Control.Room(roomID(path)); s.Host != "bob" || s.Publisher != "ada" {
+	if s, _ := n.Control.Directory.Room(roomID(path)); s.Host != "bob" || s.Publisher != "ada" {
 		t.Errorf("host %q, publisher %q; want bob, ada", s.Host, s.Publisher)
 	}
 	n.Want(200, "DELETE", path+"/recording.opus", ada, "")

@@ -51,7 +51,7 @@ func (a *routes) listStoredRecordings(ctx context.Context, in *api.PageCall) (*a
 	}
 	for _, l := range some {
 		r := StoredRecording{Room: l.Room, State: l.State, Nodes: append([]rotunda.NodeID{}, l.Nodes...), Unreachable: l.Unreachable, Bucket: l.Bucket, Bytes: l.Bytes}
-		if s, ok := a.cfg.Control.Find(ctx, r.Room); ok {
+		if s, ok := a.cfg.Control.Directory.Find(ctx, r.Room); ok {
 			if r.Title, r.HostName, r.EndedAt = s.Title, s.HostName, s.EndedAt; s.RecordingOwner != "" {
 				r.HostName = s.RecordingOwnerName
 			}

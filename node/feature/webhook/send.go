@@ -128,7 +128,7 @@ func (p *sender) restore(ctx context.Context) error {
 	}
 	if shard.Log != log || now < shard.UpTo { // the log was restored and its revisions restarted, so resend the rooms that may have changed
 		p.reached = now
-		listed, err := rooms.RoomsNow(ctx)
+		listed, err := rooms.Directory.RoomsNow(ctx)
 		if err != nil {
 			return err
 		}

@@ -373,7 +373,7 @@ var errAwaitsRestore = errors.New("the log is empty and may be restored")
 // revision at which the log was empty, so that no events are lost.
 func (h *Hooks) firstRevision(ctx context.Context, id queue.ShardID, log string, revision uint64) (uint64, error) {
 	if h.store.Empty() && h.cfg.Rooms.LogReplaced(log) {
-		rooms, err := h.cfg.Rooms.RoomsNow(ctx)
+		rooms, err := h.cfg.Rooms.Directory.RoomsNow(ctx)
 		if err != nil {
 			return 0, err
 		}

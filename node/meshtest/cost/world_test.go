@@ -195,7 +195,7 @@ func (w *world) addReplay(minutes, lines int) {
 // addRooms adds n open rooms of other hosts, of which a tenth are live. It also adds n archived rooms, behind the 500 ended ones in the directory.
 func (w *world) addRooms(n int) {
 	w.repeat(500+min(n, 5000), `user POST /v1/rooms {"title":"Tides and salt {n}","tags":["sea"]} > room=id`, "user POST ~/end")
-	for began := time.Now(); len(w.node.Parts().Control.Rooms()) > 501; time.Sleep(10 * time.Second) {
+	for began := time.Now(); len(w.node.Parts().Control.Directory.Rooms()) > 501; time.Sleep(10 * time.Second) {
 		if time.Since(began) > time.Hour {
 			w.t.Fatal("the ended rooms are not archived")
 		}

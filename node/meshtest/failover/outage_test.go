@@ -60,7 +60,7 @@ func TestJoinWhereNobodyHadTheRoom(t *testing.T) {
 		m.Await("Eve hears Ada", func() bool { return eveEar.HasTone(adaTone) })
 		far := 0 // has no part in the room
 		m.Await("the room has a standby", func() bool {
-			s, _ := m.Nth(1).Parts().Control.Room(rotunda.RoomID(room))
+			s, _ := m.Nth(1).Parts().Control.Directory.Room(rotunda.RoomID(room))
 			for i := 2; i < 4; i++ {
 				if m.Nth(i).ID != s.Standby {
 					far = i

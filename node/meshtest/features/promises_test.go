@@ -78,7 +78,7 @@ func testWithinTheirTimes(t *testing.T, m *meshtest.Mesh) {
 		for i := range m.Nodes() {
 			var v struct{ Title string }
 			eve.AtNth(i).Do("GET", "/rooms/"+id, nil, &v, http.StatusOK)
-			s := m.Nth(i).Parts().Control.Rooms()
+			s := m.Nth(i).Parts().Control.Directory.Rooms()
 			if v.Title != "Kept promises" || len(s) != 1 || s[0].Title != v.Title {
 				return false
 			}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"rotunda/control/budget"
+	"rotunda/control/directory"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
 	"rotunda/node"
@@ -45,7 +46,7 @@ func stored(m *meshtest.Mesh) map[string][]byte {
 	}
 	streams, err := log.Rooms(ctx, "")
 	noError(t, err)
-	for _, id := range append(streams, people.Chain, budget.Stream, push.KeyStream, "_archive") {
+	for _, id := range append(streams, people.Chain, budget.Stream, push.KeyStream, directory.ArchiveStream) {
 		at := eventlog.Position{}
 		segments, err := log.Segments(ctx, id, 0)
 		noError(t, err)

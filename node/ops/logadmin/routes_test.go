@@ -86,7 +86,7 @@ func TestFullLogIsFreedWithoutARestart(t *testing.T) {
 		t.Errorf("the report does not name the host: %s", space)
 	}
 	admin("POST", "/v1/log/erase", `{"host":"g_eve","confirm":true}`)
-	if open := rooms.Rooms(); len(open) > 0 {
+	if open := rooms.Directory.Rooms(); len(open) > 0 {
 		t.Errorf("%d rooms remain", len(open))
 	}
 	admin("POST", "/v1/log/compact", "")

@@ -9,6 +9,8 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/directory"
+	"rotunda/control/lobby"
 )
 
 // largestMax is the length of the lists of the largest rooms and hosts.
@@ -79,11 +81,11 @@ func (a *Admin) Space(ctx context.Context) (Space, error) {
 			delete(rooms, string(s.ID)) // a room can be in both the directory and the archive
 		}
 	}
-	for _, s := range a.Control.Rooms() {
+	for _, s := range a.Control.Directory.Rooms() {
 		attribute(s)
 	}
 	if a.Control.ProbeError() == nil { // a log at its quota fails the probe, and its size matters most then
-		err = a.Control.EachArchived(ctx, attribute)
+		err = a.Control.Directory.EachArchived(ctx, directory.ArchivedPrefix, func(e *lobby.Entry) { attribute(e.Summary) })
 	}
 	space.Hosts = largest(hosts, largestMax)
 	return space, err

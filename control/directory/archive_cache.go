@@ -1,4 +1,4 @@
-package control
+package directory
 
 import (
 	"context"
@@ -18,6 +18,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/lobby"
+	"rotunda/control/residency"
 	"rotunda/internal/wait"
 )
 
@@ -135,16 +136,16 @@ func (a *archiveCache) add(r archiveRange, p archivePage) {
 }
 
 // cachedArchive is like scanArchive, but uses the cache. If the log is unavailable, it also accepts an old page.
-func (c *Control) cachedArchive(ctx context.Context, r archiveRange) (archivePage, error) {
+func (d *Directory) cachedArchive(ctx context.Context, r archiveRange) (archivePage, error) {
 	read := func(ctx context.Context) (archivePage, error) {
-		p, err := c.scanArchive(ctx, r)
+		p, err := d.scanArchive(ctx, r)
 		if err == nil {
-			c.archive.add(r, p)
+			d.archive.add(r, p)
 		}
 		return p, err
 	}
-	cached, ok := c.archive.get(r)
-	if ok && c.archive.usable(cached.freshness, c.cfg.Now(), func(ctx context.Context) { _, _ = read(ctx) }) {
+	cached, ok := d.archive.get(r)
+	if ok && d.archive.usable(cached.freshness, d.cfg.Now(), func(ctx context.Context) { _, _ = read(ctx) }) {
 		return cached, nil
 	}
 	p, err := read(ctx)
@@ -154,14 +155,14 @@ func (c *Control) cachedArchive(ctx context.Context, r archiveRange) (archivePag
 	return p, err
 }
 
-// scanArchive reads a page of the archive. The error wraps ErrUnavailable.
-func (c *Control) scanArchive(ctx context.Context, r archiveRange) (archivePage, error) {
-	p := archivePage{freshness: c.archive.stamp(c.cfg.Now())}
+// scanArchive reads a page of the archive. The error wraps Config.Unavailable.
+func (d *Directory) scanArchive(ctx context.Context, r archiveRange) (archivePage, error) {
+	p := archivePage{freshness: d.archive.stamp(d.cfg.Now())}
 	after := ""
 	if r.after != "" {
 		after = r.prefix + r.after
 	}
-	rows, err := c.readArchive(ctx, func(ctx context.Context, t eventlog.Table) ([]eventlog.Row, error) {
+	rows, err := d.readArchive(ctx, func(ctx context.Context, t eventlog.Table) ([]eventlog.Row, error) {
 		return t.Scan(ctx, r.prefix, after, r.limit)
 	})
 	if err != nil {
@@ -170,54 +171,54 @@ func (c *Control) scanArchive(ctx context.Context, r archiveRange) (archivePage,
 	if p.rows = len(rows); p.rows == r.limit {
 		p.last = strings.TrimPrefix(rows[p.rows-1].Key, r.prefix)
 	}
-	p.rooms = c.decodeArchived(rows)
+	p.rooms = d.decodeArchived(rows)
 	return p, nil
 }
 
-// getArchived returns those of the rooms that are in the archive. The error wraps ErrUnavailable.
-func (c *Control) getArchived(ctx context.Context, ids []rotunda.RoomID) (rooms []*lobby.Entry, err error) {
+// getArchived returns those of the rooms that are in the archive. The error wraps Config.Unavailable.
+func (d *Directory) getArchived(ctx context.Context, ids []rotunda.RoomID) (rooms []*lobby.Entry, err error) {
 	for batch := range slices.Chunk(ids, eventlog.RowsMax) {
 		keys := make([]string, len(batch))
 		for i, id := range batch {
 			keys[i] = archivedKey(id)
 		}
-		rows, err := c.readArchive(ctx, func(ctx context.Context, t eventlog.Table) ([]eventlog.Row, error) { return t.Get(ctx, keys...) })
+		rows, err := d.readArchive(ctx, func(ctx context.Context, t eventlog.Table) ([]eventlog.Row, error) { return t.Get(ctx, keys...) })
 		if err != nil {
 			return nil, err
 		}
-		rooms = append(rooms, c.decodeArchived(slices.DeleteFunc(rows, func(row eventlog.Row) bool { return row.Version == 0 }))...)
+		rooms = append(rooms, d.decodeArchived(slices.DeleteFunc(rows, func(row eventlog.Row) bool { return row.Version == 0 }))...)
 	}
 	return rooms, nil
 }
 
 // decodeArchived returns the rooms of the rows that this node can read.
-func (c *Control) decodeArchived(rows []eventlog.Row) (rooms []*lobby.Entry) {
+func (d *Directory) decodeArchived(rows []eventlog.Row) (rooms []*lobby.Entry) {
 	for _, row := range rows {
-		e, err := c.readArchived(archivedRoom(row.Key), row.Value)
+		e, err := d.readArchived(archivedRoom(row.Key), row.Value)
 		if err == nil {
 			rooms = append(rooms, e)
-		} else if !errors.As(err, new(*Outside)) {
-			c.cfg.Logger.Warn("cannot parse an archived room summary", "key", strconv.Quote(row.Key), "error", err)
+		} else if !errors.As(err, new(*residency.Outside)) {
+			d.cfg.Logger.Warn("cannot parse an archived room summary", "key", strconv.Quote(row.Key), "error", err)
 		}
 	}
 	return rooms
 }
 
-// readArchive calls read within the node's limit on concurrent reads. The error wraps ErrUnavailable.
-func (c *Control) readArchive(ctx context.Context, read func(context.Context, eventlog.Table) ([]eventlog.Row, error)) (_ []eventlog.Row, err error) {
+// readArchive calls read within the node's limit on concurrent reads. The error wraps Config.Unavailable.
+func (d *Directory) readArchive(ctx context.Context, read func(context.Context, eventlog.Table) ([]eventlog.Row, error)) (_ []eventlog.Row, err error) {
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("read the archive of ended rooms: %w: %w", ErrUnavailable, err)
+			err = fmt.Errorf("read the archive of ended rooms: %w: %w", d.cfg.Unavailable, err)
 		}
 	}()
-	if err := c.ProbeError(); err != nil {
+	if err := d.cfg.ProbeError(); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout(commandMax))
+	ctx, cancel := context.WithTimeout(ctx, d.cfg.Timeout())
 	defer cancel()
-	if !wait.Send(ctx, c.archive.reading, struct{}{}) {
+	if !wait.Send(ctx, d.archive.reading, struct{}{}) {
 		return nil, ctx.Err()
 	}
-	defer func() { <-c.archive.reading }()
-	return read(ctx, c.cfg.Log.Table(ArchiveStream))
+	defer func() { <-d.archive.reading }()
+	return read(ctx, d.cfg.Log.Table(ArchiveStream))
 }

@@ -1,9 +1,10 @@
-package control
+package directory
 
 import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -25,23 +26,23 @@ const (
 )
 
 // Page returns a page of a room list, from both the directory and the archive.
-func (c *Control) Page(ctx context.Context, r lobby.Request) lobby.Page {
-	listed := c.List(r.Phase) // before the archive, so that a room that moves meanwhile is found
+func (d *Directory) Page(ctx context.Context, r lobby.Request) lobby.Page {
+	listed := d.List(r.Phase) // before the archive, so that a room that moves meanwhile is found
 	candidates := &listed
 	if users := r.Query.Users(); len(users) > 0 {
-		candidates = lobby.NewIndex(r.Phase, c.RoomsWith(users...))
+		candidates = lobby.NewIndex(r.Phase, d.RoomsWith(users...))
 	}
 	p := candidates.Page(r)
 	if r.Phase != "" && r.Phase != room.Ended {
 		return p
 	}
-	empty, err := c.archiveEmpty(ctx)
+	empty, err := d.archiveEmpty(ctx)
 	if empty {
 		return p
 	}
 	var found archived
 	if err == nil {
-		found, err = c.searchFor(ctx, r.Query, archiveSearch{r.Query.ArchivePrefixes(), r.ArchiveCursor(), r.Limit + 1, c.unlisted(&listed, r.Matches)})
+		found, err = d.searchFor(ctx, r.Query, archiveSearch{r.Query.ArchivePrefixes(), r.ArchiveCursor(), r.Limit + 1, d.unlisted(&listed, r.Matches)})
 	}
 	if err != nil {
 		p.Incomplete = true
@@ -49,7 +50,7 @@ func (c *Control) Page(ctx context.Context, r lobby.Request) lobby.Page {
 	}
 	count := archiveCount{rooms: len(found.rooms)}
 	if r.After != nil || found.horizon != nil {
-		count = c.countArchived(ctx, &listed, r)
+		count = d.countArchived(ctx, &listed, r)
 	}
 	p = r.Merge(p, found.rooms, found.horizon)
 	p.Total, p.Incomplete = max(p.Total+count.rooms, len(p.Rooms)), count.incomplete
@@ -58,16 +59,16 @@ func (c *Control) Page(ctx context.Context, r lobby.Request) lobby.Page {
 
 // RoomsOf returns an index of the rooms that a user hosts or has published, for lobby.Index.Host. Of the archived ones, it has
 // at least the newest limit rooms and limit replays. complete is false if the archive cannot be read.
-func (c *Control) RoomsOf(ctx context.Context, user rotunda.UserID, limit int) (index *lobby.Index, complete bool) {
+func (d *Directory) RoomsOf(ctx context.Context, user rotunda.UserID, limit int) (index *lobby.Index, complete bool) {
 	concerns, rooms := func(e *lobby.Entry) bool { return e.Host == user || e.Publisher == user }, []*lobby.Entry(nil)
-	own, ended := lobby.NewIndex("", slices.DeleteFunc(c.RoomsWith(user), func(e *lobby.Entry) bool { return !concerns(e) })), c.List(room.Ended)
-	empty, err := c.archiveEmpty(ctx)
+	own, ended := lobby.NewIndex("", slices.DeleteFunc(d.RoomsWith(user), func(e *lobby.Entry) bool { return !concerns(e) })), d.List(room.Ended)
+	empty, err := d.archiveEmpty(ctx)
 	for _, prefix := range []string{lobby.UserPrefix(user), lobby.PublishedPrefix(user)} {
 		if empty || err != nil {
 			break
 		}
 		var found archived
-		found, err = c.search(ctx, archiveSearch{[]string{prefix}, "", limit, c.unlisted(&ended, concerns)})
+		found, err = d.search(ctx, archiveSearch{[]string{prefix}, "", limit, d.unlisted(&ended, concerns)})
 		rooms, empty = append(rooms, found.rooms...), found.horizon == nil // the first prefix includes the second
 	}
 	for _, e := range distinct(rooms) {
@@ -80,13 +81,13 @@ func (c *Control) RoomsOf(ctx context.Context, user rotunda.UserID, limit int) (
 
 // PublishedBy returns the rooms that have a public replay of a user, however many, newest first. It omits the archived rooms that are
 // restricted to regions. complete is false if the archive cannot be read.
-func (c *Control) PublishedBy(ctx context.Context, user rotunda.UserID) (rooms []*lobby.Entry, complete bool) {
-	listed := c.List(room.Ended)
+func (d *Directory) PublishedBy(ctx context.Context, user rotunda.UserID) (rooms []*lobby.Entry, complete bool) {
+	listed := d.List(room.Ended)
 	published := func(e *lobby.Entry) bool { return e.Replay && cmp.Or(e.Publisher, e.Host) == user }
-	done, err := c.archiveEmpty(ctx)
+	done, err := d.archiveEmpty(ctx)
 	for after := ""; !done && err == nil; {
 		var found archived
-		found, err = c.search(ctx, archiveSearch{[]string{lobby.PublishedPrefix(user)}, after, examinedMax, c.unlisted(&listed, published)})
+		found, err = d.search(ctx, archiveSearch{[]string{lobby.PublishedPrefix(user)}, after, examinedMax, d.unlisted(&listed, published)})
 		if rooms, done = append(rooms, found.rooms...), found.horizon == nil; !done {
 			after = found.horizon.Suffix()
 		}
@@ -100,17 +101,17 @@ func (c *Control) PublishedBy(ctx context.Context, user rotunda.UserID) (rooms [
 }
 
 // KeptBytes returns the size of a user's kept replays, apart from one room's and those that this node's region cannot read.
-// withReleased adds the replays that were kept, were unpublished, and have not expired yet. The error wraps ErrUnavailable.
-func (c *Control) KeptBytes(ctx context.Context, user rotunda.UserID, except rotunda.RoomID, withReleased bool) (total int64, err error) {
-	listed, now, prefix := c.List(room.Ended), c.cfg.Now(), lobby.PublishedPrefix(user)
+// withReleased adds the replays that were kept, were unpublished, and have not expired yet. The error wraps Config.Unavailable.
+func (d *Directory) KeptBytes(ctx context.Context, user rotunda.UserID, except rotunda.RoomID, withReleased bool) (total int64, err error) {
+	listed, now, prefix := d.List(room.Ended), d.cfg.Now(), lobby.PublishedPrefix(user)
 	if withReleased {
 		prefix = lobby.UserPrefix(user)
 	}
 	counts := func(e *lobby.Entry) bool {
 		owned := e.Kept.Active() && cmp.Or(e.Publisher, e.Host) == user || withReleased && e.Kept.Released > 0 && cmp.Or(e.RecordingOwner, e.Host) == user
-		return owned && e.ID != except && !e.RecordingExpired(now, c.cfg.Retention.Replays)
+		return owned && e.ID != except && !e.RecordingExpired(now, d.cfg.Retention.Replays)
 	}
-	found, err := c.search(ctx, archiveSearch{[]string{lobby.RestrictedPrefix, prefix}, "", examinedMax, c.unlisted(&listed, counts)})
+	found, err := d.search(ctx, archiveSearch{[]string{lobby.RestrictedPrefix, prefix}, "", examinedMax, d.unlisted(&listed, counts)})
 	for _, e := range slices.Concat(listed.Entries(), found.rooms) {
 		if counts(e) {
 			total += e.Kept.Bytes + e.Kept.Released
@@ -120,28 +121,29 @@ func (c *Control) KeptBytes(ctx context.Context, user rotunda.UserID, except rot
 }
 
 // Find is like Room, but also finds a room in the archive, provided that the log is available.
-func (c *Control) Find(ctx context.Context, id rotunda.RoomID) (s Summary, ok bool) {
-	if s, ok = c.Room(id); ok || id.Valid() != nil {
+func (d *Directory) Find(ctx context.Context, id rotunda.RoomID) (s room.Summary, ok bool) {
+	if s, ok = d.Room(id); ok || id.Valid() != nil {
 		return s, ok
 	}
-	if empty, err := c.archiveEmpty(ctx); empty || err != nil {
+	if empty, err := d.archiveEmpty(ctx); empty || err != nil {
 		return s, false
 	}
-	p, _ := c.cachedArchive(ctx, archiveRange{prefix: archivedKey(id), limit: 1}) // after an error the page is empty
-	if len(p.rooms) == 0 || c.listingOver(&p.rooms[0].Summary, c.cfg.Now()) {
+	p, _ := d.cachedArchive(ctx, archiveRange{prefix: archivedKey(id), limit: 1}) // after an error the page is empty
+	if len(p.rooms) == 0 || d.listingOver(&p.rooms[0].Summary, d.cfg.Now()) {
 		return s, false
 	}
 	return p.rooms[0].Summary, true
 }
 
-// EachArchived calls visit with every archived room that this node can read. The error wraps ErrUnavailable.
-func (c *Control) EachArchived(ctx context.Context, visit func(Summary)) error {
+// EachArchived calls visit with every archived room under a key prefix that this node can read. The error wraps Config.Unavailable.
+func (d *Directory) EachArchived(ctx context.Context, prefix string, visit func(*lobby.Entry)) error {
 	for after := ""; ; {
-		p, err := c.scanArchive(ctx, archiveRange{archivedPrefix, after, eventlog.ScanMax})
+		p, err := d.scanArchive(ctx, archiveRange{prefix, after, eventlog.ScanMax})
 		for _, e := range p.rooms {
-			visit(e.Summary)
+			visit(e)
 		}
-		if after = p.last; after == "" {
+		after = p.last
+		if after == "" {
 			return err
 		}
 	}
@@ -149,16 +151,16 @@ func (c *Control) EachArchived(ctx context.Context, visit func(Summary)) error {
 
 // ArchivedRecordings returns the archived rooms that have a recording, as far as this node can read them. It decodes no others.
 // After an error, the list is incomplete.
-func (c *Control) ArchivedRecordings(ctx context.Context) (all []room.Summary, err error) {
+func (d *Directory) ArchivedRecordings(ctx context.Context) (all []room.Summary, err error) {
 	for after := ""; ; {
-		rows, err := c.readArchive(ctx, func(ctx context.Context, t eventlog.Table) ([]eventlog.Row, error) {
-			return t.Scan(ctx, archivedPrefix, after, eventlog.ScanMax)
+		rows, err := d.readArchive(ctx, func(ctx context.Context, t eventlog.Table) ([]eventlog.Row, error) {
+			return t.Scan(ctx, ArchivedPrefix, after, eventlog.ScanMax)
 		})
 		for _, row := range rows {
 			if after = row.Key; !archivedRoom(row.Key).Fenced() && !bytes.Contains(row.Value, []byte(`"recorded":true`)) { // others are encrypted
 				continue
 			}
-			if e := c.decodeArchived([]eventlog.Row{row}); len(e) > 0 && e[0].Recorded {
+			if e := d.decodeArchived([]eventlog.Row{row}); len(e) > 0 && e[0].Recorded {
 				all = append(all, e[0].Summary)
 			}
 		}
@@ -169,15 +171,15 @@ func (c *Control) ArchivedRecordings(ctx context.Context) (all []room.Summary, e
 }
 
 // archiveEmpty saves the meshes that have few rooms a read of the log for each list.
-func (c *Control) archiveEmpty(ctx context.Context) (bool, error) {
-	p, err := c.cachedArchive(ctx, archiveRange{prefix: archivedPrefix, limit: 1})
+func (d *Directory) archiveEmpty(ctx context.Context) (bool, error) {
+	p, err := d.cachedArchive(ctx, archiveRange{prefix: ArchivedPrefix, limit: 1})
 	return err == nil && p.rows == 0, err
 }
 
 // unlisted returns a function that is like match, but rejects the archived rooms that have expired or that listed overrides.
-func (c *Control) unlisted(listed *lobby.Index, match func(*lobby.Entry) bool) func(*lobby.Entry) bool {
-	now := c.cfg.Now()
-	return func(e *lobby.Entry) bool { return match(e) && !c.listingOver(&e.Summary, now) && !listed.Has(e) }
+func (d *Directory) unlisted(listed *lobby.Index, match func(*lobby.Entry) bool) func(*lobby.Entry) bool {
+	now := d.cfg.Now()
+	return func(e *lobby.Entry) bool { return match(e) && !d.listingOver(&e.Summary, now) && !listed.Has(e) }
 }
 
 // archiveSearch looks for at least want matches under each prefix.
@@ -194,13 +196,13 @@ type archived struct {
 	horizon *lobby.SortKey // rooms has every match up to this key; nil if it has all
 }
 
-func (c *Control) search(ctx context.Context, s archiveSearch) (all archived, err error) {
+func (d *Directory) search(ctx context.Context, s archiveSearch) (all archived, err error) {
 	parts := make([]archived, len(s.prefixes))
 	reads, ctx := errgroup.WithContext(ctx)
 	reads.SetLimit(archiveReadsMax)
 	for i, prefix := range s.prefixes {
 		reads.Go(func() (err error) {
-			parts[i], err = c.searchPrefix(ctx, s, prefix)
+			parts[i], err = d.searchPrefix(ctx, s, prefix)
 			return err
 		})
 	}
@@ -217,9 +219,9 @@ func (c *Control) search(ctx context.Context, s archiveSearch) (all archived, er
 	return all, nil
 }
 
-func (c *Control) searchPrefix(ctx context.Context, s archiveSearch, prefix string) (found archived, err error) {
+func (d *Directory) searchPrefix(ctx context.Context, s archiveSearch, prefix string) (found archived, err error) {
 	budget := max(listRows, examinedMax/max(1, len(s.prefixes)-1))
-	r, read := archiveRange{prefix, s.after, listRows}, c.cachedArchive
+	r, read := archiveRange{prefix, s.after, listRows}, d.cachedArchive
 	for {
 		p, err := read(ctx, r)
 		if err != nil {
@@ -238,7 +240,7 @@ func (c *Control) searchPrefix(ctx context.Context, s archiveSearch, prefix stri
 			found.horizon = &horizon
 			return found, nil
 		}
-		r.after, r.limit, read = p.last, min(max(budget, listRows), eventlog.ScanMax), c.scanArchive // large pages would flush the cache
+		r.after, r.limit, read = p.last, min(max(budget, listRows), eventlog.ScanMax), d.scanArchive // large pages would flush the cache
 	}
 }
 
@@ -249,31 +251,59 @@ func distinct(rooms []*lobby.Entry) []*lobby.Entry {
 }
 
 // countArchived counts the archived rooms on all pages of a list.
-func (c *Control) countArchived(ctx context.Context, listed *lobby.Index, r lobby.Request) archiveCount {
+func (d *Directory) countArchived(ctx context.Context, listed *lobby.Index, r lobby.Request) archiveCount {
 	shared, own := r.Shared()
-	total := c.count(ctx, shared, shared.Query.ArchivePrefixes(), c.unlisted(listed, shared.Matches))
+	total := d.count(ctx, shared, shared.Query.ArchivePrefixes(), d.unlisted(listed, shared.Matches))
 	if own != "" {
 		hidden := func(e *lobby.Entry) bool { return r.Matches(e) && !shared.Matches(e) }
-		more := c.count(ctx, r, []string{own, lobby.RestrictedPrefix}, c.unlisted(listed, hidden))
+		more := d.count(ctx, r, []string{own, lobby.RestrictedPrefix}, d.unlisted(listed, hidden))
 		total.rooms, total.incomplete = total.rooms+more.rooms, total.incomplete || more.incomplete
 	}
 	return total
 }
 
 // count counts the matches under some prefixes, and caches the result for the selection of r.
-func (c *Control) count(ctx context.Context, r lobby.Request, prefixes []string, match func(*lobby.Entry) bool) archiveCount {
-	key, now := r.Selection(), c.cfg.Now()
+func (d *Directory) count(ctx context.Context, r lobby.Request, prefixes []string, match func(*lobby.Entry) bool) archiveCount {
+	key, now := r.Selection(), d.cfg.Now()
 	read := func(ctx context.Context) archiveCount {
-		n := archiveCount{freshness: c.archive.stamp(c.cfg.Now())}
-		found, err := c.searchFor(ctx, r.Query, archiveSearch{prefixes, "", examinedMax, match})
+		n := archiveCount{freshness: d.archive.stamp(d.cfg.Now())}
+		found, err := d.searchFor(ctx, r.Query, archiveSearch{prefixes, "", examinedMax, match})
 		if n.rooms, n.incomplete = len(found.rooms), err != nil || found.horizon != nil; err == nil {
-			c.archive.counts.Add(key, n)
+			d.archive.counts.Add(key, n)
 		}
 		return n
 	}
-	cached, ok := c.archive.counts.Get(key)
-	if ok && (now.Sub(cached.readAt).Abs() < countStaleMax || c.archive.usable(cached.freshness, now, func(ctx context.Context) { read(ctx) })) {
+	cached, ok := d.archive.counts.Get(key)
+	if ok && (now.Sub(cached.readAt).Abs() < countStaleMax || d.archive.usable(cached.freshness, now, func(ctx context.Context) { read(ctx) })) {
 		return cached
 	}
 	return read(ctx)
+}
+
+// EachEnded visits the ended rooms in the directory and the archive. It continues after a room that it cannot read.
+func (d *Directory) EachEnded(ctx context.Context, visit func(*room.Summary)) (failure error) {
+	listed := d.List(room.Ended)
+	for _, e := range listed.Entries() {
+		visit(&e.Summary)
+	}
+	err := eventlog.ScanAll(ctx, d.cfg.Log.Table(ArchiveStream), ArchivedPrefix, eventlog.ScanMax, func(rows []eventlog.Row) error {
+		for _, row := range rows {
+			if e, err := d.readArchived(archivedRoom(row.Key), row.Value); err != nil {
+				failure = err
+			} else if !listed.Has(e) {
+				visit(&e.Summary)
+			}
+		}
+		return nil
+	})
+	return errors.Join(failure, err)
+}
+
+// SeriesRooms returns the listed and archived rooms of a series that a user has created. After an error, the list is incomplete.
+func (d *Directory) SeriesRooms(ctx context.Context, series string, creator rotunda.UserID) ([]*lobby.Entry, error) {
+	listed := lobby.NewIndex("", d.Occurrences(series))
+	inSeries := func(e *lobby.Entry) bool { return e.Series == series }
+	prefixes := []string{lobby.RestrictedPrefix, lobby.UserPrefix(creator)}
+	found, err := d.search(ctx, archiveSearch{prefixes, "", examinedMax, d.unlisted(listed, inSeries)})
+	return slices.Concat(listed.Entries(), found.rooms), err
 }

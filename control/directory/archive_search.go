@@ -1,4 +1,4 @@
-package control
+package directory
 
 import (
 	"context"
@@ -58,8 +58,8 @@ func (t *archiveText) takeStale() map[rotunda.RoomID]bool {
 }
 
 // updateText brings the text index up to date. After an error, the next call continues. The caller holds the index's lock.
-func (c *Control) updateText(ctx context.Context) error {
-	t, now := &c.archive.text, c.cfg.Now()
+func (d *Directory) updateText(ctx context.Context) error {
+	t, now := &d.archive.text, d.cfg.Now()
 	stale := t.takeStale()
 	if stale == nil || now.Sub(t.began).Abs() > textLife {
 		t.index, t.began, t.after, t.hasRead, stale = lobby.TextIndex{}, now, "", false, nil
@@ -68,14 +68,14 @@ func (c *Control) updateText(ctx context.Context) error {
 	var err error
 	for !t.hasRead && err == nil {
 		var p archivePage
-		if p, err = c.scanArchive(ctx, archiveRange{archivedPrefix, t.after, eventlog.ScanMax}); err == nil {
+		if p, err = d.scanArchive(ctx, archiveRange{ArchivedPrefix, t.after, eventlog.ScanMax}); err == nil {
 			t.index.Add(p.rooms)
 			t.after, t.hasRead = p.last, p.last == ""
 		}
 	}
 	var changed []*lobby.Entry
 	if err == nil {
-		changed, err = c.getArchived(ctx, ids)
+		changed, err = d.getArchived(ctx, ids)
 	}
 	if err != nil {
 		t.invalidate(false, ids)
@@ -86,23 +86,23 @@ func (c *Control) updateText(ctx context.Context) error {
 	return nil
 }
 
-// candidates returns up to n archived rooms that may match a search. The error wraps ErrUnavailable.
-func (c *Control) candidates(ctx context.Context, q lobby.Query, s archiveSearch, n int) ([]lobby.SortKey, error) {
-	t := &c.archive.text
+// candidates returns up to n archived rooms that may match a search. The error wraps Config.Unavailable.
+func (d *Directory) candidates(ctx context.Context, q lobby.Query, s archiveSearch, n int) ([]lobby.SortKey, error) {
+	t := &d.archive.text
 	t.using.Lock()
 	defer t.using.Unlock()
-	if err := c.updateText(ctx); err != nil {
+	if err := d.updateText(ctx); err != nil {
 		return nil, err
 	}
 	return t.index.Candidates(q, s.prefixes, s.after, n), nil
 }
 
 // searchFor is like search. If q has text, it reads only the rooms that the text index finds.
-func (c *Control) searchFor(ctx context.Context, q lobby.Query, s archiveSearch) (found archived, err error) {
+func (d *Directory) searchFor(ctx context.Context, q lobby.Query, s archiveSearch) (found archived, err error) {
 	if !q.HasText() {
-		return c.search(ctx, s)
+		return d.search(ctx, s)
 	}
-	keys, err := c.candidates(ctx, q, s, candidatesMax+1)
+	keys, err := d.candidates(ctx, q, s, candidatesMax+1)
 	for read := 0; err == nil && read < len(keys); {
 		if read == candidatesMax || len(found.rooms) >= s.want {
 			found.horizon = &keys[read-1]
@@ -113,7 +113,7 @@ func (c *Control) searchFor(ctx context.Context, q lobby.Query, s archiveSearch)
 			ids = append(ids, key.ID)
 		}
 		var rooms []*lobby.Entry
-		rooms, err = c.getArchived(ctx, ids)
+		rooms, err = d.getArchived(ctx, ids)
 		found.rooms = append(found.rooms, slices.DeleteFunc(rooms, func(e *lobby.Entry) bool { return !s.match(e) })...)
 		read += len(ids)
 	}
