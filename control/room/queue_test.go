@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -92,6 +93,6 @@ func BenchmarkRequestAmongThousands(b *testing.B) {
 }
 
 // Equal lets cmp.Diff ignore the trees.
-func (l speakerQueue) Equal(o speakerQueue) bool { return maps.Equal(l.byUser(), o.byUser()) }
+func (l speakerQueue) Equal(o speakerQueue) bool { return reflect.DeepEqual(l.byUser(), o.byUser()) }
 
 func (l removals) Equal(o removals) bool { return maps.Equal(l.byUser(), o.byUser()) }

@@ -71,97 +71,14 @@ const (
 	voicesMax  = 2_000   // people whose time on stage is remembered, the latest ones
 )
 
-// State is a room at one sequence number. The exported fields are for reading.
-type State struct {
-	ID        rotunda.RoomID
-	Seq       uint64 // of the event applied last; 0: there is no room yet
-	Phase     Phase
-	Details   Details
-	CreatedAt time.Time
-	StartedAt time.Time // zero: not yet
-	EndedAt   time.Time // zero: not yet
-	Host      rotunda.UserID
-	StandIn   StandIn
-	Home      rotunda.NodeID // where the program is mixed
-	Epoch     rotunda.Epoch  // of the program; grows when home moves
-	Standby   Standby        // who takes over when home is silent; zero: nobody
-	Edges     Edges
-	Fence     rotunda.Fence // the regions that the room stays in; empty: no fence. Never changed
-	Hitless   Hitless       // never changed
-	Admission Admission
-	External  string // what the back end that made it calls it; never changed
-	// Origin is the node whose URL the room's links have if the mesh has no public name. It may be empty, and never changes.
-	Origin rotunda.NodeID
-	// OperatorEnd is set if an operator has ended the room.
-	OperatorEnd OperatorEnd
-
-	RulesVersion uint64    // counts the changes of Details.Rules
-	LockedAt     time.Time // no new listeners since; zero: open
-	HostSince    time.Time // the present host's time in office
-	HeldSince    time.Time // the host is away and nobody on stage could follow; zero: not so
-	RaidSince    time.Time // when raid protection was turned on; zero if it is off
-	Rotation     Rotation  // zero: none
-	Refreshed    Refreshed // zero: never
-	Link         SpeakerLink
-	Erased       Erased // zero: nothing was
-	Recording    Recording
-	Series       Series
-	Setup        Setup
-	Attendance   Attendance
-	Captions     Captions
-
-	Interpretation Interpretation
-	Questions      WrittenQuestions
-	Polls          Polls
-
-	stage     map[rotunda.UserID]Participant
-	queue     speakerQueue
-	invited   map[rotunda.UserID]Invitation
-	exempted  map[rotunda.UserID]bool // users who will be exempt from the loudness ceiling when they come on stage
-	removed   removals
-	spent     map[rotunda.UserID]rotunda.Role // grants up to this role no longer count
-	spentAll  bool                            // nor does any grant of anybody else: too many to remember
-	voices    map[rotunda.UserID]voice        // people who were on stage
-	warnings  map[rotunda.UserID]Warning
-	pins      map[PinID]Pin
-	reporters map[rotunda.UserID]int // reports by person
-	agreed    map[rotunda.UserID]Consent
-	bots      map[rotunda.UserID]Bot
-
-	// Slices are never changed in place: clones share them.
-	formers  []former   // hosts who lost the room by being away, the first one first
-	history  []Revision // the latest changes of Details, the oldest first
-	totals   Totals
-	audience []Heads  // changed by copying
-	adopted  []string // ids of the facts that came into the log last, the oldest first
-
-	forgotten []forgotten // the deletions of users that the room has applied, oldest first
-
-	asked      uint64        // requests so far
-	pinned     uint64        // pins so far
-	reports    int           // so far
-	epochFloor rotunda.Epoch // no mic epoch of anybody who is no longer in voices was higher
-	spokeAt    time.Time     // the latest report of talk time
-	pace       pace          // of the queue
-	given      rotunda.Epoch // the highest epoch of the program that anybody was given
-	lockKey    string        // Lock.Key while the room is locked
-
-	backstageUntil time.Time // when the backstage closes; zero: it is closed. Use Backstage, which also checks the phase
-	handoffs       handoffs
-	opened         openings
-	entrants       *tree[entrant]
-	titles         titles
-	issues         map[Credential]issue // never changed in place
-}
-
 // voice is what stays with a person once they have been on stage: for the room's life, unless voicesMax others came after.
 type voice struct {
 	ssrc  rotunda.SSRC
 	epoch rotunda.Epoch // of the latest publication
 	left  uint64        // the event with which they left the stage last; 0: never
+	talk  Talk          `snapshot:",embed"`
 	name  string        // with which they left it
-	talk  Talk
-	bot   bool // came on stage as a bot, or opened their latest microphone as one
+	bot   bool          // came on stage as a bot, or opened their latest microphone as one
 
 	device   string // Device.ID of the latest publication; empty: unknown
 	network  string // see Actor.Network
@@ -228,26 +145,6 @@ type Removal struct {
 	Temporary bool `json:",omitempty"` // a stand-in made the ban, so it ends with the room
 
 	Skeletons Skeletons `json:"-"` // of Name
-}
-
-// New is the state before the first event of a room.
-func New(id rotunda.RoomID) *State { return &State{ID: id} }
-
-// Clone returns a copy that shares nothing that Apply changes.
-func (s *State) Clone() *State {
-	c := *s
-	c.stage = maps.Clone(s.stage)
-	c.spent = maps.Clone(s.spent)
-	c.voices = maps.Clone(s.voices)
-	c.invited = maps.Clone(s.invited)
-	c.exempted = maps.Clone(s.exempted)
-	c.warnings = maps.Clone(s.warnings)
-	c.pins = maps.Clone(s.pins)
-	c.reporters = maps.Clone(s.reporters)
-	c.agreed = maps.Clone(s.agreed)
-	c.bots = maps.Clone(s.bots)
-	c.issues = maps.Clone(s.issues)
-	return &c
 }
 
 // Role is u's role; whoever is not on stage is a Listener.

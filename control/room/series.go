@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"slices"
+	"reflect"
 	"time"
 
 	"rotunda"
+	"rotunda/internal/instant"
 )
 
 const (
@@ -134,22 +135,34 @@ func (s *State) NextOccurrence(now time.Time, gone func(u rotunda.UserID, since 
 	if series.Missed >= MissedMax || series.Burst > BurstMax {
 		return Actor{}, Create{}, false, nil
 	}
-	own := s.ownerSettings()
-	d := own.Details
 	var start time.Time
-	if series.Repeat, start, err = s.Series.Repeat.next(slices.MaxFunc([]time.Time{now, s.Details.StartsAt}, time.Time.Compare)); err != nil {
+	series.Repeat, start, err = s.Series.Repeat.next(instant.Later(now, s.Details.StartsAt))
+	if err != nil {
 		return Actor{}, Create{}, false, err
 	}
-	host = Actor{User: series.Repeat.Host, Name: s.called(series.Repeat.Host, "")}
-	in := &inheritance{series: series, setup: s.Setup, policy: d.Policy, admission: own.Admission, cohosts: s.inheritedCohosts(d.Policy, gone)}
+	own := s.ownerSettings()
+	in := &inheritance{series: series, setup: s.Setup, policy: own.Details.Policy, admission: own.Admission}
+	in.cohosts = s.inheritedCohosts(in.policy, gone)
 	in.bans = s.inheritedBans(min(InheritedBansMax, inheritedUsersMax-len(in.cohosts)))
 	in.inheritLink(s)
 	in.entrants = s.entrantsOf(append(in.admission.links(), in.cohostLink))
-	return host, Create{
-		Title: d.Title, Description: d.Description, Rules: d.Rules, Mode: d.Mode, Tags: d.Tags, Language: d.Language, StartsAt: &start,
-		Askers: d.Askers, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Origin: s.Origin, Admission: SetAdmission{Visibility: new(s.Visibility())},
-		Record: s.Setup.Record, inherited: in,
-	}, true, nil
+
+	cmd = Create{StartsAt: &start, Admission: SetAdmission{Visibility: new(s.Visibility())}, inherited: in}
+	cmd.inherit(own.Details, s.Setup, s.fixedPart)
+	host = Actor{User: series.Repeat.Host, Name: s.called(series.Repeat.Host, "")}
+	return host, cmd, true, nil
+}
+
+// inherit copies each field of the parts to the field of c that has the same name and type. A series therefore keeps a new option by default.
+func (c *Create) inherit(parts ...any) {
+	for _, part := range parts {
+		for field, value := range reflect.ValueOf(part).Fields() {
+			option := reflect.ValueOf(c).Elem().FieldByName(field.Name)
+			if option.CanSet() && option.Type() == field.Type {
+				option.Set(value)
+			}
+		}
+	}
 }
 
 // inheritance is the state that an occurrence takes from the previous one and that users cannot pass to Create.
