@@ -7,7 +7,6 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/internal/wait"
 )
@@ -30,7 +29,7 @@ func TestTimeoutsFollowTheRoundTrip(t *testing.T) {
 	const ms = time.Millisecond
 	for roundTrip, want := range map[time.Duration]time.Duration{0: 2000 * ms, 100 * ms: 2000 * ms, 250 * ms: 5000 * ms, 400 * ms: 6000 * ms} {
 		bubble(t, func(t *testing.T, log *faulty) {
-			n := start(t, people.Rooms(distantLog{log, func() time.Duration { return roundTrip }}), "n1")
+			n := start(t, eventlog.RoomsOnly(distantLog{log, func() time.Duration { return roundTrip }}), "n1")
 			id := n.create("Talk")
 			n.do(id, bob, room.Request{})
 			if got := n.Timeout(commandMax); got != want {

@@ -12,6 +12,7 @@ import (
 	"rotunda"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
+	"rotunda/control/avatar"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
 	"rotunda/internal/dependency"
@@ -36,9 +37,9 @@ func (n *Node) openPeople(s *services) (err error) {
 		Available:      func() bool { return s.control.ProbeError() == nil },
 		Responsible:    func() bool { return !n.isEdge && s.control.Maintains(people.Chain) },
 		HasRooms:       s.hasRooms,
-		PictureRemoved: func(h people.Hash) { s.avatars.Recheck(h) },
+		PictureRemoved: func(h avatar.Hash) { s.avatars.Recheck(h) },
 	})
-	s.avatars, err = people.OpenGallery(people.GalleryConfig{
+	s.avatars, err = avatar.Open(avatar.Config{
 		Folder: filepath.Join(n.cfg.Data, "avatars"), Self: n.cfg.ID, Members: n.mesh.Cores, Shown: s.people.Shown, Network: n.env.Network,
 		Jobs: n.jobs,
 	})

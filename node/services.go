@@ -19,7 +19,9 @@ import (
 	"rotunda/control/api/routes"
 	"rotunda/control/audit"
 	"rotunda/control/auth/oidc"
+	"rotunda/control/avatar"
 	"rotunda/control/budget"
+	"rotunda/control/eventlog"
 	"rotunda/control/expiry"
 	"rotunda/control/outbox"
 	"rotunda/control/people"
@@ -47,7 +49,7 @@ type services struct {
 	logClosed    atomic.Bool
 	keyPublished atomic.Bool // the log has this region's key
 	people       *people.Store
-	avatars      *people.Gallery
+	avatars      *avatar.Store
 	ledger       *budget.Ledger
 	lines        *webserver.Lines
 	waiting      atomic.Int64   // listeners in the lines, at the last report of the load
@@ -144,7 +146,7 @@ func (n *Node) controlConfig(s *services) control.Config {
 		upstream = n.uplink.Command
 	}
 	return control.Config{
-		Log: people.Rooms(s.log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: s.residency, Now: n.mesh.Now, ClockKnown: n.Started, Upstream: upstream,
+		Log: eventlog.RoomsOnly(s.log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: s.residency, Now: n.mesh.Now, ClockKnown: n.Started, Upstream: upstream,
 		CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outbox("outbox", floods.OfflineDecision), Disk: n.env.Files,
 		Neighbours: &control.Neighbours{Members: n.mesh.Cores, Ask: n.mesh.Fetch, Announce: n.announce}, PeerEntries: s.peerEntries,
 		Retention: n.cfg.Retention(), Expiry: s.expiry,

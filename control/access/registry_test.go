@@ -11,7 +11,6 @@ import (
 	"rotunda/control/api/apitest"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/control/people"
 	"rotunda/control/room"
 )
 
@@ -24,7 +23,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	log := new(eventlog.Memory)
-	c, users := apitest.Start(t, control.Config{Log: people.Rooms(log), Node: "n1"}, log)
+	c, users := apitest.Start(t, control.Config{Log: eventlog.RoomsOnly(log), Node: "n1"}, log)
 	_, s, err := c.Create(t.Context(), room.Actor{User: "ada"}, room.Create{Title: "Tides"})
 	if err != nil {
 		t.Fatal(err)

@@ -32,6 +32,7 @@ import (
 	"rotunda/control/audit"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
+	"rotunda/control/avatar"
 	"rotunda/control/budget"
 	"rotunda/control/live"
 	"rotunda/control/people"
@@ -74,8 +75,8 @@ type Config struct {
 	// Lost returns the members on the other side of a partition while this node is isolated. nil: it never is.
 	Lost func() []rotunda.Member
 
-	Pictures *people.Gallery // nil: nobody has a picture
-	Presence live.Presence   // nil: listeners are not counted, and reactions go nowhere
+	Pictures *avatar.Store // nil: nobody has a picture
+	Presence live.Presence // nil: listeners are not counted, and reactions go nowhere
 
 	Replay live.Replay // nil: nothing can be heard again
 	Audit  *audit.Log  // nil: operators' actions go only to Logger

@@ -15,7 +15,6 @@ import (
 	"rotunda/control/api/apitest"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/control/people"
 )
 
 // The tests of this package need no routes. Those that send requests through the pipeline are in package routes.
@@ -32,7 +31,7 @@ func newAPI(t *testing.T, mesh ...rotunda.Member) *API {
 	if len(mesh) > 0 {
 		self = mesh[0]
 	}
-	c, users := apitest.Start(t, control.Config{Log: people.Rooms(log), Node: self.ID}, log)
+	c, users := apitest.Start(t, control.Config{Log: eventlog.RoomsOnly(log), Node: self.ID}, log)
 	a, err := New(Config{Control: c, People: users, Access: apitest.Access(t, c, users), Mesh: members(mesh), Keyring: apitest.Keyring(t), Self: self})
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"rotunda"
 	"rotunda/control/access"
 	"rotunda/control/auth/token"
+	"rotunda/control/avatar"
 	"rotunda/control/people"
 	"rotunda/control/room"
 )
@@ -85,7 +86,7 @@ func (a *Router) AvatarOf(ctx context.Context, u rotunda.UserID) *string {
 		return nil
 	}
 	p, _ := a.cfg.People.Profile(u)
-	return new(people.PicturePath(p.Avatar))
+	return new(avatar.Path(p.Avatar))
 }
 
 // describeActor adds the picture and the network that the room keeps of a user whom cmd may put in the queue or on stage.

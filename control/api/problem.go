@@ -19,6 +19,7 @@ import (
 	"rotunda/control/api/ranking"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
+	"rotunda/control/avatar"
 	"rotunda/control/budget"
 	"rotunda/control/delivery"
 	"rotunda/control/live"
@@ -179,6 +180,7 @@ var rules = []rule{
 	{err: ErrErased, status: 404, slug: "erased", title: "This room was erased"},
 	{err: control.ErrUnknownRoom, status: 404, slug: "unknown-room", title: "There is no such room"},
 	{err: people.ErrUnknown, status: 404, slug: "unknown", title: "Resource not found", tell: true},
+	{err: avatar.ErrUnknown, status: 404, slug: "unknown", title: "Resource not found", tell: true},
 	{err: ErrNothingKept, status: 404, slug: "nothing-kept", title: "No audio is available for this room", tell: true},
 	{err: control.ErrNoFence, status: 403, slug: "fence-off", title: "This node has no region key and cannot restrict rooms to regions"},
 	{err: errOutside, status: 503, slug: "elsewhere", title: "This room is restricted to other regions; use a node there"},
@@ -199,6 +201,7 @@ var rules = []rule{
 	{err: ErrTooLarge, status: 413, slug: "body-too-large", title: "The body is too large", tell: true},
 	{err: room.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: people.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
+	{err: avatar.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: ErrCursor, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errKey, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errKeyMismatch, status: 422, slug: "idempotency-mismatch", title: "This idempotency key was used for a different request"},

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"rotunda"
+	"rotunda/control/avatar"
 	"rotunda/internal/wait"
 )
 
@@ -22,8 +23,8 @@ type cache struct {
 
 	mu      sync.Mutex // guards the rest
 	entries *simplelru.LRU[rotunda.UserID, *cacheEntry]
-	owners  *simplelru.LRU[Hash, rotunda.UserID] // a user whose row had the avatar when it was cached
-	wanted  map[rotunda.UserID]struct{}          // rows to read in the background
+	owners  *simplelru.LRU[avatar.Hash, rotunda.UserID] // a user whose row had the avatar when it was cached
+	wanted  map[rotunda.UserID]struct{}                 // rows to read in the background
 	clock   uint64
 	resetAt uint64 // when notifications were last missed
 }
@@ -36,7 +37,7 @@ type cacheEntry struct {
 
 func newCache(size int) *cache {
 	entries, _ := simplelru.NewLRU[rotunda.UserID, *cacheEntry](size, nil) // fails only for a size below 1
-	owners, _ := simplelru.NewLRU[Hash, rotunda.UserID](size, nil)
+	owners, _ := simplelru.NewLRU[avatar.Hash, rotunda.UserID](size, nil)
 	return &cache{wake: make(chan struct{}, 1), entries: entries, owners: owners, wanted: map[rotunda.UserID]struct{}{}}
 }
 
@@ -155,7 +156,7 @@ func (c *cache) reset() {
 }
 
 // owner returns a user who recently had the avatar.
-func (c *cache) owner(h Hash) (rotunda.UserID, bool) {
+func (c *cache) owner(h avatar.Hash) (rotunda.UserID, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.owners.Get(h)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/avatar"
 	"rotunda/control/eventlog"
 	"rotunda/control/logstate"
 )
@@ -22,7 +23,7 @@ func TestGuestsHaveTheirOwnShare(t *testing.T) {
 		<-s.Ready()
 		s.stream.Update(func(r *logstate.Replica[State]) {
 			for i := range signOutsMax - 1 {
-				r.State.SignedOut[rotunda.UserID("g_"+HashOf(fmt.Append(nil, i))[:26])] = time.Now()
+				r.State.SignedOut[rotunda.UserID("g_"+avatar.HashOf(fmt.Append(nil, i))[:26])] = time.Now()
 			}
 			for i := range guestReportsMax - 1 {
 				r.State.Reports[fmt.Sprint(i)] = Report{By: rotunda.UserID(fmt.Sprint("g_", i)), At: time.Now()}

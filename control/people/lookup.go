@@ -2,7 +2,6 @@ package people
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rotunda"
+	"rotunda/control/avatar"
 	"rotunda/control/eventlog"
 	"rotunda/internal/wait"
 )
@@ -106,36 +106,7 @@ func (s *Store) rowsChanged(ctx context.Context, changes []eventlog.RowChange) {
 			s.reports.note(false, c)
 		case isPicture && c.Deleted && s.cfg.PictureRemoved != nil:
 			hash, _, _ := strings.Cut(picture, "/")
-			s.cfg.PictureRemoved(Hash(hash))
+			s.cfg.PictureRemoved(avatar.Hash(hash))
 		}
 	}
-}
-
-// Shown reports whether a profile has the avatar, and one of the nodes that received its upload. The error wraps ErrUnavailable.
-func (s *Store) Shown(ctx context.Context, h Hash) (origin rotunda.NodeID, ok bool, err error) {
-	s.stream.View(func(st *State) {
-		p, shown := st.pictures[h]
-		origin, ok = p.origin, shown
-	})
-	if ok {
-		return origin, true, nil
-	}
-	if u, ok := s.cache.owner(h); ok && !s.cache.outdated(u) {
-		if p, _ := s.Profile(u); p.Avatar == h {
-			return p.Origin, true, nil
-		}
-	}
-	if !s.cfg.Available() {
-		return "", false, ErrUnavailable
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.timeout(lookupTimeout))
-	defer cancel()
-	rows, err := s.table.Scan(ctx, pictureKey(h, ""), "", 1)
-	if err != nil {
-		return "", false, fmt.Errorf("look up an avatar: %w: %w", ErrUnavailable, err)
-	}
-	if len(rows) == 0 {
-		return "", false, nil
-	}
-	return rotunda.NodeID(rows[0].Value), true, nil
 }

@@ -1,13 +1,13 @@
-// Package people stores the data about users that belongs to no room: profiles, avatars, reports, bans, revocations and
+// Package people stores the data about users that belongs to no room: profiles, reports, bans, revocations and
 // deletions.
 //
-// Profiles, reports and sign-outs are rows of a table, which nodes read on demand and cache. Avatars are files in the nodes' data
-// directories, named by their hash (Gallery). Bans, revocations, deletions and recent sign-outs are one stream of the control log
+// Profiles, reports and sign-outs are rows of a table, which nodes read on demand and cache. Package avatar stores the
+// pictures that profiles name. Bans, revocations, deletions and recent sign-outs are one stream of the control log
 // (Chain), from which every node builds the same State, so a recent token is checked without a read of the log. While the log is
 // unavailable, nodes keep refusing the tokens that they refused before, and broadcast new bans and revocations.
 //
 // Invariant: an acknowledged write is visible on its node, and is either in the log or an offline decision that will be
-// appended. A Store that has never read the stream refuses every token. A Store and a Gallery are safe for concurrent use.
+// appended. A Store that has never read the stream refuses every token. A Store is safe for concurrent use.
 package people
 
 import (
@@ -18,14 +18,15 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
+	"rotunda/control/avatar"
 	"rotunda/control/logstate"
 	"rotunda/control/sanitize"
 )
 
 var (
-	// ErrInvalid: a text or picture that is not allowed.
+	// ErrInvalid: a text that is not allowed.
 	ErrInvalid = errors.New("not valid")
-	// ErrUnknown: there is no such report, ban or picture.
+	// ErrUnknown: there is no such report or ban.
 	ErrUnknown = errors.New("unknown")
 	// ErrFull: the mesh keeps no more of these, or this person has too many.
 	ErrFull = errors.New("limit reached")
@@ -38,6 +39,9 @@ var (
 	// ErrBanned: the operator has banned the token's user from the mesh.
 	ErrBanned = errors.New("banned from the mesh")
 )
+
+// Chain names the stream of the control log, and its table, that hold the users' data.
+const Chain rotunda.RoomID = "_people"
 
 // Bounds, inclusive.
 const (
@@ -59,7 +63,7 @@ const (
 type Profile struct {
 	Name   string         `json:"name,omitempty"`   // what others see, in place of the name in the token; may be empty
 	Bio    string         `json:"bio,omitempty"`    // a line about oneself
-	Avatar Hash           `json:"avatar,omitempty"` // empty: no picture
+	Avatar avatar.Hash    `json:"avatar,omitempty"` // empty: no picture
 	Origin rotunda.NodeID `json:"origin,omitempty"` // the node that took the picture
 	Hidden bool           `json:"hidden,omitempty"` // left out of rosters while listening
 	Until  time.Time      `json:"until,omitzero"`   // a guest's: forgotten then
@@ -180,17 +184,4 @@ func clean(field string, s *string, lenMax int, lines bool) (err error) {
 		return fmt.Errorf("%s: %w: %w", field, ErrInvalid, err)
 	}
 	return nil
-}
-
-// Hash names a picture: the SHA-256 of its bytes, in hexadecimal.
-type Hash string
-
-// Valid reports whether h has the form of a hash.
-func (h Hash) Valid() bool {
-	for i := range len(h) {
-		if c := h[i]; !(c >= '0' && c <= '9' || c >= 'a' && c <= 'f') {
-			return false
-		}
-	}
-	return len(h) == 64
 }

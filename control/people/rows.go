@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/avatar"
 	"rotunda/control/eventlog"
 )
 
@@ -31,7 +32,9 @@ func profileKey(u rotunda.UserID) string {
 	return bucketPrefix(sha256.Sum256([]byte(u))[0]) + string(u)
 }
 
-func pictureKey(h Hash, u rotunda.UserID) string { return picturePrefix + string(h) + "/" + string(u) }
+func pictureKey(h avatar.Hash, u rotunda.UserID) string {
+	return picturePrefix + string(h) + "/" + string(u)
+}
 
 // userOfKey returns the user of a profile's or a picture's key.
 func userOfKey(key string) rotunda.UserID {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/avatar"
 	"rotunda/control/eventlog"
 	"rotunda/control/logstate"
 	"rotunda/control/people"
@@ -169,7 +170,7 @@ func TestProfilesDuringMigration(t *testing.T) {
 func TestMigrationOfAnOversizedStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const users = 6000
-		log, random, avatar := new(eventlog.Memory), rand.NewChaCha8([32]byte{}), people.HashOf([]byte("avatar"))
+		log, random, avatar := new(eventlog.Memory), rand.NewChaCha8([32]byte{}), avatar.HashOf([]byte("avatar"))
 		bios, at := make([]string, users), eventlog.Position{}
 		for i := range bios {
 			for range people.BioMax {

@@ -8,6 +8,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
+	"rotunda/control/avatar"
 )
 
 // FactType says what a Fact is.
@@ -73,7 +74,7 @@ type State struct {
 
 	HostBans []HostBanChange `json:"hostBans,omitempty"` // the recent ones, oldest first
 
-	pictures map[Hash]picture // of the profiles
+	pictures map[avatar.Hash]picture // of the profiles
 }
 
 // picture is a picture that profiles show.
@@ -86,7 +87,7 @@ type picture struct {
 func NewState() *State {
 	return &State{
 		Profiles: map[rotunda.UserID]Profile{}, Reports: map[string]Report{}, Revoked: map[string]time.Time{},
-		SignedOut: map[rotunda.UserID]time.Time{}, Banned: map[rotunda.UserID]Ban{}, pictures: map[Hash]picture{},
+		SignedOut: map[rotunda.UserID]time.Time{}, Banned: map[rotunda.UserID]Ban{}, pictures: map[avatar.Hash]picture{},
 		Forgotten: map[rotunda.UserID]time.Time{}, Cleared: map[rotunda.UserID]time.Time{}, Erased: map[rotunda.RoomID]time.Time{},
 		RevokedNodes: map[rotunda.NodeID]time.Time{},
 	}

@@ -19,6 +19,7 @@ import (
 	"rotunda"
 	"rotunda/control/atomicfile"
 	"rotunda/control/auth/token"
+	"rotunda/control/avatar"
 	"rotunda/control/eventlog"
 	"rotunda/control/logstate"
 	"rotunda/control/outbox"
@@ -55,7 +56,7 @@ type Config struct {
 	// HasRooms reports whether a user has, or may have, hosted or published a room that still exists. It may be nil.
 	HasRooms func(context.Context, rotunda.UserID) bool
 	// PictureRemoved is called when a profile stops showing an avatar. It must not block, and may be nil.
-	PictureRemoved func(Hash)
+	PictureRemoved func(avatar.Hash)
 	Jobs           *jobstatus.Board // receives the results of maintenance; may be nil
 }
 

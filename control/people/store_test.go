@@ -14,6 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
+	"rotunda/control/avatar"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
 	"rotunda/control/sanitize"
@@ -273,7 +274,7 @@ func TestManyWriters(t *testing.T) {
 func TestProfiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, ctx := open(t, new(faultyLog)), t.Context()
-		h := people.HashOf([]byte("a picture"))
+		h := avatar.HashOf([]byte("a picture"))
 		edit := func(u rotunda.UserID, until time.Time, f func(*people.Profile)) error {
 			_, err := s.EditProfile(ctx, u, until, f)
 			return err
@@ -297,7 +298,7 @@ func TestProfiles(t *testing.T) {
 			"name without a shape": func(p *people.Profile) { p.Name = "\u200b\u3164" },
 			"bio too long":         func(p *people.Profile) { p.Bio = strings.Repeat("x", people.BioMax+1) },
 			"a path":               func(p *people.Profile) { p.Avatar = "../../etc/passwd" },
-			"not hex":              func(p *people.Profile) { p.Avatar = people.Hash(strings.Repeat("G", 64)) },
+			"not hex":              func(p *people.Profile) { p.Avatar = avatar.Hash(strings.Repeat("G", 64)) },
 			"name too long":        func(p *people.Profile) { p.Name = strings.Repeat("x", sanitize.NameMax+1) },
 		} {
 			if err := edit("ada", time.Time{}, f); !errors.Is(err, people.ErrInvalid) {
@@ -394,7 +395,7 @@ func TestLongChainIsFolded(t *testing.T) {
 		if err := s.Ban(ctx, "olga", "eve", "spam"); err != nil {
 			t.Fatal(err)
 		}
-		h := people.HashOf([]byte("a picture"))
+		h := avatar.HashOf([]byte("a picture"))
 		for i := range 1500 {
 			u := rotunda.UserID(fmt.Sprintf("u%d", i%40))
 			err := s.PutProfileInStream(ctx, u, people.Profile{Bio: fmt.Sprint(i), Avatar: h})
@@ -433,7 +434,7 @@ func TestChainIsNoRoom(t *testing.T) {
 		if err := s.Ban(ctx, "olga", "eve", ""); err != nil {
 			t.Fatal(err)
 		}
-		rooms := people.Rooms(log)
+		rooms := eventlog.RoomsOnly(log)
 		if e, end, err := rooms.Read(ctx, people.Chain, eventlog.Position{}, 1); len(e) != 0 || end.Seq != 0 || err != nil {
 			t.Errorf("read: %v %v %v", e, end, err)
 		}

@@ -53,7 +53,7 @@ var homes = map[string][]string{
 	"go.etcd.io/":                             {"control/eventlog/etcd"},
 	"go.uber.org/zap":                         {"control/eventlog/etcd"},
 	"golang.org/x/crypto/acme":                {"node/ops/pki/acme"},
-	"golang.org/x/image":                      {"control/people", "internal/webp", "node/webserver/brand", "node/webserver/preview"},
+	"golang.org/x/image":                      {"control/avatar", "internal/webp", "node/webserver/brand", "node/webserver/preview"},
 	"golang.org/x/net/dns/dnsmessage":         {"internal/network"},
 	"golang.org/x/net/ipv4":                   {"cascade/link"},
 	"golang.org/x/oauth2":                     {"control/auth/oidc"},

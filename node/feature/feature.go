@@ -16,6 +16,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/audit"
+	"rotunda/control/avatar"
 	"rotunda/control/expiry"
 	"rotunda/control/people"
 	"rotunda/control/room"
@@ -116,7 +117,7 @@ type Host struct {
 	Log     env.Log          // the control log
 	Control *control.Control // reads rooms and executes their commands
 	People  *people.Store
-	Avatars *people.Gallery // may be nil
+	Avatars *avatar.Store // may be nil
 	Audit   *audit.Log
 	Expiry  *expiry.Clock // says when expired data may be deleted
 	Rooms   *rooms.Rooms  // this node's sessions and audio

@@ -24,7 +24,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/api/routes"
 	"rotunda/control/auth/token"
-	"rotunda/control/people"
+	"rotunda/control/avatar"
 	"rotunda/control/room"
 	"rotunda/internal/textfile"
 	"rotunda/metrics"
@@ -116,7 +116,7 @@ func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 		Look:    func(id rotunda.RoomID) (preview.Preview, bool) { return s.cardWithReplay(ctx, id) },
 		Measure: func(id rotunda.RoomID, p preview.Passage) (time.Duration, bool) { return s.Replays.Measure(id, p) },
 		Avatar: func(ctx context.Context, id string) ([]byte, error) {
-			return routes.Avatar(ctx, s.API.Router, people.Hash(id))
+			return routes.Avatar(ctx, s.API.Router, avatar.Hash(id))
 		},
 	})
 	embeds := embedding.Server{Config: embedding.Config{

@@ -8,7 +8,6 @@ import (
 	"rotunda/control"
 	"rotunda/control/api/apitest"
 	"rotunda/control/eventlog"
-	"rotunda/control/people"
 	"rotunda/control/room"
 )
 
@@ -43,7 +42,7 @@ func TestBroadcastPausesOnlyWhileAudioIsLate(t *testing.T) {
 func TestGroupEndsWithItsLastReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(eventlog.Memory)
-		c, _ := apitest.Start(t, control.Config{Log: people.Rooms(log), Node: "n1"}, log)
+		c, _ := apitest.Start(t, control.Config{Log: eventlog.RoomsOnly(log), Node: "n1"}, log)
 		id, _, err := c.Create(t.Context(), room.Actor{User: "ada", Name: "Ada"}, room.Create{Title: "Tides", Node: "n1"})
 		if err != nil {
 			t.Fatal(err)

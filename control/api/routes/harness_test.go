@@ -83,7 +83,7 @@ type node struct {
 
 func newNode(t testing.TB, id rotunda.NodeID, log eventlog.Log, edit func(*api.Config)) *node {
 	t.Helper()
-	return newNodeOf(t, control.Config{Log: people.Rooms(log), Node: id}, log, edit)
+	return newNodeOf(t, control.Config{Log: eventlog.RoomsOnly(log), Node: id}, log, edit)
 }
 
 // newNodeOf is newNode with a control of one's own.

@@ -12,6 +12,7 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
+	"rotunda/control/avatar"
 	"rotunda/control/lobby"
 	"rotunda/control/people"
 	"rotunda/internal/etag"
@@ -44,7 +45,7 @@ type (
 // Host is the public information about a user who has public rooms.
 type Host struct {
 	Person Person
-	Avatar people.Hash
+	Avatar avatar.Hash
 	Rooms  lobby.Host
 }
 
@@ -107,7 +108,7 @@ func (a *routes) findHost(ctx context.Context, user rotunda.UserID) (h Host, ok 
 }
 
 // Avatar returns the image file of a host's avatar.
-func Avatar(ctx context.Context, r *api.Router, h people.Hash) ([]byte, error) {
+func Avatar(ctx context.Context, r *api.Router, h avatar.Hash) ([]byte, error) {
 	avatars := r.Config().Pictures
 	if avatars == nil {
 		return nil, errPictures

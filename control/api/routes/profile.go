@@ -10,6 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
+	"rotunda/control/avatar"
 	"rotunda/control/people"
 	"rotunda/control/room"
 )
@@ -97,7 +98,7 @@ func (a *routes) registerProfiles() {
 		ID: "setAvatar", Method: http.MethodPut, Path: me + "/avatar", Tag: tag, Summary: "Upload your avatar",
 		About: "Accepts an image of at most 2 MiB and 4 megapixels. It is cropped to a centered square and re-encoded to at most 64 " +
 			"KiB. Metadata is discarded. A large image that is unusually slow to decode, such as a JPEG with many scans, is refused.",
-		NeedsToken: true, Rate: a.limits.Pictures, BodyMax: people.UploadMax, Errors: api.WriteErrors,
+		NeedsToken: true, Rate: a.limits.Pictures, BodyMax: avatar.UploadMax, Errors: api.WriteErrors,
 		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, a.setAvatar)
 	api.Register(a, api.Operation{
@@ -134,7 +135,7 @@ func assign[T any](to *T, from *T) {
 
 // personOf is what everybody may know of a person.
 func personOf(u rotunda.UserID, p people.Profile) Person {
-	return Person{User: u, Name: p.Name, Bio: p.Bio, Avatar: people.PicturePath(p.Avatar)}
+	return Person{User: u, Name: p.Name, Bio: p.Bio, Avatar: avatar.Path(p.Avatar)}
 }
 
 func (a *routes) listPeople(ctx context.Context, in *peopleCall) (*api.BodyOf[peopleBody], error) {
@@ -228,9 +229,9 @@ func (a *routes) showPicture(ctx context.Context, c token.Claims, upload []byte)
 
 func (a *routes) getAvatar(ctx context.Context, in *avatarCall) (api.Stream, error) {
 	if a.cfg.Pictures == nil {
-		return nil, fmt.Errorf("picture: %w", people.ErrUnknown)
+		return nil, fmt.Errorf("picture: %w", avatar.ErrUnknown)
 	}
-	h := people.Hash(in.Hash)
+	h := avatar.Hash(in.Hash)
 	var picture []byte
 	var err error
 	if in.Here {
@@ -248,7 +249,7 @@ func (a *routes) getAvatar(ctx context.Context, in *avatarCall) (api.Stream, err
 			w.WriteHeader(http.StatusNotModified)
 			return nil
 		}
-		w.Header().Set("Content-Type", people.MediaType(picture))
+		w.Header().Set("Content-Type", avatar.MediaType(picture))
 		_, _ = w.Write(picture) // the client is gone, or gets it
 		return nil
 	}, nil

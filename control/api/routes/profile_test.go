@@ -16,8 +16,8 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
+	"rotunda/control/avatar"
 	"rotunda/control/eventlog"
-	"rotunda/control/people"
 )
 
 // aPicture is a PNG of one colour.
@@ -36,10 +36,10 @@ func aPicture(t testing.TB, side int, shade uint8) []byte {
 	return b.Bytes()
 }
 
-// withPictures gives a node a gallery. peers may be filled later.
+// withPictures gives a node an avatar store. peers may be filled later.
 func withPictures(t testing.TB, peers func() []rotunda.Member) func(*api.Config) {
 	return func(c *api.Config) {
-		g, err := people.OpenGallery(people.GalleryConfig{Folder: t.TempDir(), Self: c.Self.ID, Shown: c.People.Shown, Members: peers})
+		g, err := avatar.Open(avatar.Config{Folder: t.TempDir(), Self: c.Self.ID, Shown: c.People.Shown, Members: peers})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -129,7 +129,7 @@ func TestAvatars(t *testing.T) {
 			t.Errorf("%d: headers %v", i, a.header)
 		}
 		img, err := jpeg.Decode(strings.NewReader(a.raw))
-		if err != nil || img.Bounds().Dx() != 256 || "/v1/avatars/"+string(people.HashOf([]byte(a.raw))) != url {
+		if err != nil || img.Bounds().Dx() != 256 || "/v1/avatars/"+string(avatar.HashOf([]byte(a.raw))) != url {
 			t.Errorf("%d: %v, %d bytes", i, err, len(a.raw))
 		}
 	}
@@ -166,7 +166,7 @@ func TestAvatarsRefused(t *testing.T) {
 		slug    string
 	}{
 		"nothing": {nil, 422, "invalid"}, "text": {[]byte("hello"), 422, "invalid"}, "SVG": {[]byte(`<svg onload="alert(1)"/>`), 422, "invalid"},
-		"too many pixels": {large.Bytes(), 422, "invalid"}, "too long": {bytes.Repeat([]byte("x"), people.UploadMax+1), 413, "body-too-large"},
+		"too many pixels": {large.Bytes(), 422, "invalid"}, "too long": {bytes.Repeat([]byte("x"), avatar.UploadMax+1), 413, "body-too-large"},
 		"cut": {aPicture(t, 100, 9)[:80], 422, "invalid"},
 	} {
 		a := n.upload(ada, c.picture)
@@ -262,7 +262,7 @@ func FuzzAvatar(f *testing.F) {
 		a := n.upload(ada, picture)
 		switch a.status {
 		case 200:
-			if got := n.ask("GET", a.body["avatar"].(string), "", ""); got.status != 200 || len(got.raw) > people.PictureMax {
+			if got := n.ask("GET", a.body["avatar"].(string), "", ""); got.status != 200 || len(got.raw) > avatar.PictureMax {
 				t.Fatalf("kept, and then %d of %d bytes", got.status, len(got.raw))
 			}
 		case 422:

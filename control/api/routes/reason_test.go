@@ -7,8 +7,8 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/api/apitest"
+	"rotunda/control/eventlog"
 	"rotunda/control/outbox"
-	"rotunda/control/people"
 )
 
 // A decision that is made while the log is away reaches the person with its reason before the state that shows it; others see
@@ -22,7 +22,7 @@ func TestReasonsWithoutTheLog(t *testing.T) {
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			log := new(apitest.FaultyLog)
-			n := newNodeOf(t, control.Config{Log: people.Rooms(log), Node: "n1", Outage: &outbox.Config{
+			n := newNodeOf(t, control.Config{Log: eventlog.RoomsOnly(log), Node: "n1", Outage: &outbox.Config{
 				Dir: t.TempDir(), Broadcast: func([]byte) error { return nil },
 				Seal: func(b []byte) ([]byte, error) { return b, nil },
 				Open: func(b []byte) (rotunda.NodeID, []byte, error) { return "n1", b, nil },

@@ -15,7 +15,6 @@ import (
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/eventlog"
-	"rotunda/control/people"
 	"rotunda/control/room"
 )
 
@@ -64,7 +63,7 @@ func TestDecisionsByRequest(t *testing.T) {
 	var lines bytes.Buffer
 	log := new(eventlog.Memory)
 	logger := slog.New(slog.NewJSONHandler(&lines, nil))
-	n := newNodeOf(t, control.Config{Log: people.Rooms(log), Node: "us-east-1", Logger: logger}, log, nil)
+	n := newNodeOf(t, control.Config{Log: eventlog.RoomsOnly(log), Node: "us-east-1", Logger: logger}, log, nil)
 	ada, bob := bearer(t, "ada", nil), bearer(t, "bob", nil)
 	created := n.ask("POST", "/v1/rooms", ada, `{"title":"Tides"}`, "X-Request-Id", "ada-creates")
 	if created.status != 201 {

@@ -22,6 +22,7 @@ import (
 	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
+	"rotunda/control/avatar"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
 )
@@ -233,7 +234,7 @@ func TestLargeBodiesAreNotRead(t *testing.T) {
 	first := httptest.NewServer(n.handler)
 	defer first.Close()
 	for range 5 { // the address's first large bodies are read to their end
-		sendBeforeReading(t, first, ada, people.UploadMax+1)
+		sendBeforeReading(t, first, ada, avatar.UploadMax+1)
 	}
 	for _, c := range []struct {
 		what, header string

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/avatar"
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/internal/wait"
@@ -30,7 +31,7 @@ const (
 type order struct {
 	User      rotunda.UserID `json:"user"`
 	Name      string         `json:"name,omitempty"`      // of User in the room
-	Avatar    people.Hash    `json:"avatar,omitempty"`    // of User on stage
+	Avatar    avatar.Hash    `json:"avatar,omitempty"`    // of User on stage
 	Seq       uint64         `json:"seq,omitempty"`       // of the room
 	WholeRoom bool           `json:"wholeRoom,omitempty"` // the report is about the room or its replay, and User is its owner
 	Audio     bool           `json:"audio,omitempty"`
@@ -50,7 +51,7 @@ func (s *service) keep(ctx context.Context, state *room.State, r people.Report, 
 		o.Text = new(state.Text())
 		o.Moderator = r.By == state.Host || state.Role(r.By).Rank() >= rotunda.Cohost.Rank()
 		if p, _ := state.Participant(o.User); p.Avatar != nil && *p.Avatar != "" {
-			o.Avatar = people.Hash(path.Base(*p.Avatar))
+			o.Avatar = avatar.Hash(path.Base(*p.Avatar))
 		}
 	}
 	q := query{Room: r.Room, Report: s.host.People.QueuedID(ctx, r), Keep: &o}
@@ -122,7 +123,7 @@ func (s *service) capture(ctx context.Context, q query) (err error) {
 }
 
 // snapshot reads a user's profile and picture, and the moderation events that concern the report.
-func (s *service) snapshot(ctx context.Context, id rotunda.RoomID, o order) (snap snapshot, avatar []byte) {
+func (s *service) snapshot(ctx context.Context, id rotunda.RoomID, o order) (snap snapshot, picture []byte) {
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
 	var eventsErr error
@@ -132,15 +133,15 @@ func (s *service) snapshot(ctx context.Context, id rotunda.RoomID, o order) (sna
 	}
 	err := s.host.People.Load(ctx, o.User)
 	p, _ := s.host.People.Profile(o.User)
-	for _, h := range []people.Hash{o.Avatar, p.Avatar} { // the stage keeps showing the picture with which the user came
-		if h != "" && avatar == nil && s.host.Avatars != nil {
-			avatar, err = s.host.Avatars.Get(ctx, h)
+	for _, h := range []avatar.Hash{o.Avatar, p.Avatar} { // the stage keeps showing the picture with which the user came
+		if h != "" && picture == nil && s.host.Avatars != nil {
+			picture, err = s.host.Avatars.Get(ctx, h)
 		}
 	}
 	reading.Wait()
 	snap.Name, snap.NameInRoom, snap.Bio, snap.Incomplete = p.Name, o.Name, p.Bio, err != nil || eventsErr != nil
 	snap.Room = o.Text
-	return snap, avatar
+	return snap, picture
 }
 
 // events returns the last moderation events before a report. If the report is about a user, it returns only those that involve them.

@@ -28,7 +28,7 @@ func (noMembers) Members() []rotunda.Member { return nil }
 // NewNode starts a node that allows guests, and stops it when the test ends. edit adds the feature's extension.
 func NewNode(t testing.TB, id rotunda.NodeID, log eventlog.Log, edit func(*api.Config)) *Node {
 	t.Helper()
-	c, users := apitest.Start(t, control.Config{Log: people.Rooms(log), Node: id}, log)
+	c, users := apitest.Start(t, control.Config{Log: eventlog.RoomsOnly(log), Node: id}, log)
 	cfg := api.Config{
 		Control: c, People: users, Access: apitest.Access(t, c, users), Mesh: noMembers{}, Keyring: apitest.Keyring(t), Signer: apitest.Signer(t), Guests: true,
 		Creator: api.CreatorEveryone,

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"rotunda/control/people"
+	"rotunda/control/avatar"
 	"rotunda/control/room"
 	"rotunda/internal/hlswire"
 )
@@ -74,7 +74,7 @@ func (sv *service) viewOf(s *room.State) (hlswire.View, error) {
 	for u, p := range v.Participants {
 		if p.Avatar == nil {
 			profile, _ := sv.host.People.Profile(u)
-			p.Avatar = new(people.PicturePath(profile.Avatar))
+			p.Avatar = new(avatar.Path(profile.Avatar))
 			v.Participants[u] = p
 		}
 	}

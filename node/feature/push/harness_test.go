@@ -151,7 +151,7 @@ func (l *mortalLog) Append(ctx context.Context, id rotunda.RoomID, b eventlog.Ba
 
 func (m *mesh) start(id rotunda.NodeID) *node {
 	log := &mortalLog{Log: m.log}
-	rooms := control.Config{Log: people.Rooms(log), Node: id}
+	rooms := control.Config{Log: eventlog.RoomsOnly(log), Node: id}
 	cfg := Config{
 		Log: log, Table: m.table, People: people.New(people.Config{Log: log}), Node: id, Services: []webpush.Service{fast, other},
 		Members: func() []rotunda.Member {

@@ -21,7 +21,6 @@ import (
 	"rotunda/control/api/apitest"
 	"rotunda/control/eventlog"
 	"rotunda/control/expiry"
-	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
@@ -41,7 +40,7 @@ type loggedNode struct {
 func startLoggedNode(t *testing.T, events *eventlog.Memory, dir string) *loggedNode {
 	t.Helper()
 	n, logger := &loggedNode{t: t}, slog.New(slog.DiscardHandler)
-	c, _ := apitest.Start(t, control.Config{Log: people.Rooms(events), Node: "n1"}, events)
+	c, _ := apitest.Start(t, control.Config{Log: eventlog.RoomsOnly(events), Node: "n1"}, events)
 	n.log = logView{node: "n1", control: c, keep: room.Retention{Period: time.Hour}, now: time.Now, tasks: tasks.New(), logger: logger}
 	n.log.horizon = func() expiry.Horizon {
 		return expiry.Horizon{Time: time.Now().Add(-time.Minute), Retention: expiry.Retention{Replays: n.log.keep}}

@@ -17,7 +17,6 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/eventlog"
-	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/node/feature/webhook"
 	"rotunda/node/feature/webhook/queue"
@@ -118,7 +117,7 @@ func checkEndAfterRestore(t *testing.T, released bool) {
 	}
 	backup := m.backup(webhook.Stream)
 	n.stop()
-	c := control.New(control.Config{Log: people.Rooms(backup), Node: "n0"})
+	c := control.New(control.Config{Log: eventlog.RoomsOnly(backup), Node: "n0"})
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = c.Run(ctx) })

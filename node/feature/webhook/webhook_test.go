@@ -23,7 +23,6 @@ import (
 	"rotunda/control"
 	"rotunda/control/api/feed"
 	"rotunda/control/eventlog"
-	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/internal/timing"
 	"rotunda/internal/wait"
@@ -79,7 +78,7 @@ func (m *mesh) start(id rotunda.NodeID, targets ...webhook.Target) *node {
 	if m.wrapLog != nil {
 		log = m.wrapLog(log)
 	}
-	c := control.New(control.Config{Log: people.Rooms(log), Node: id, CheckpointFile: m.checkpointFile, DeliveryPending: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
+	c := control.New(control.Config{Log: eventlog.RoomsOnly(log), Node: id, CheckpointFile: m.checkpointFile, DeliveryPending: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
 		return hooks.DeliveryPending(ctx, id, upTo)
 	}})
 	cfg := webhook.Config{Log: log, Rooms: c, Node: id, Members: m.members, Encode: feed.Message}

@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"rotunda/control/avatar"
 	"rotunda/control/eventlog/etcd"
-	"rotunda/control/people"
 )
 
 const (
@@ -34,7 +34,7 @@ func (a *Admin) avatarFiles(ctx context.Context, missing func(count string)) etc
 			missing("all")
 			return ctx.Err()
 		}
-		n, err := a.Avatars.Export(ctx, avatars, func(h people.Hash, file []byte) error { return add(avatarPrefix+string(h), file) })
+		n, err := a.Avatars.Export(ctx, avatars, func(h avatar.Hash, file []byte) error { return add(avatarPrefix+string(h), file) })
 		if n > 0 {
 			missing(strconv.Itoa(n))
 		}

@@ -10,7 +10,6 @@ import (
 	"rotunda/control"
 	"rotunda/control/audit"
 	"rotunda/control/eventlog"
-	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/internal/wait"
 )
@@ -66,7 +65,7 @@ func (a *Admin) Erase(ctx context.Context, s Selection, record func(audit.Entry)
 
 func (a *Admin) eachRoom(ctx context.Context, visit func(rotunda.RoomID) error) error {
 	for after := rotunda.RoomID(""); ; {
-		ids, err := people.Rooms(a.Log).Rooms(ctx, after)
+		ids, err := eventlog.RoomsOnly(a.Log).Rooms(ctx, after)
 		if err != nil || len(ids) == 0 {
 			return err
 		}

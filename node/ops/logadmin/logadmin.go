@@ -10,6 +10,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/avatar"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/control/people"
 	"rotunda/node/internal/tasks"
@@ -24,7 +25,7 @@ type Admin struct {
 	Config   etcd.Config // with which Log was opened
 	Control  *control.Control
 	People   *people.Store
-	Avatars  *people.Gallery
+	Avatars  *avatar.Store
 	Tasks    *tasks.Tasks
 	Logger   *slog.Logger
 	// AutoStreams lists the streams that nodes write even in a mesh without users. A restore may replace them.

@@ -33,7 +33,7 @@ func TestFullLogIsFreedWithoutARestart(t *testing.T) {
 	const quota = 32 << 20
 	log, err := etcd.Open(t.Context(), etcd.Config{Name: "one", DataDir: t.TempDir(), Quota: quota})
 	must(t, err)
-	rooms, users := control.New(control.Config{Log: people.Rooms(log), Node: "one"}), people.New(people.Config{Log: log})
+	rooms, users := control.New(control.Config{Log: eventlog.RoomsOnly(log), Node: "one"}), people.New(people.Config{Log: log})
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = rooms.Run(ctx) })

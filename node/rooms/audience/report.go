@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/people"
+	"rotunda/control/avatar"
 	"rotunda/control/room"
 	"rotunda/node/rooms/presence"
 )
@@ -140,7 +140,7 @@ func (a *Room) sample(s Sessions, unlisted func(rotunda.UserID) bool) []presence
 			return
 		}
 		if profile, _ := a.cfg.Profile(who.User); !profile.Hidden {
-			sample.Add(presence.Person{User: who.User, Name: cmp.Or(profile.Name, who.Name), Avatar: people.PicturePath(profile.Avatar)})
+			sample.Add(presence.Person{User: who.User, Name: cmp.Or(profile.Name, who.Name), Avatar: avatar.Path(profile.Avatar)})
 		}
 	}
 	for _, p := range s.Players {

@@ -1,4 +1,4 @@
-package people
+package avatar
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/logstate"
 )
 
 // shown is what profiles show, and the node that took it.
@@ -25,9 +26,9 @@ func (s shown) Shown(_ context.Context, h Hash) (rotunda.NodeID, bool, error) {
 	return n, ok, nil
 }
 
-func openGallery(t *testing.T, folder string, s shown, peers ...rotunda.Member) *Gallery {
+func openStore(t *testing.T, folder string, s shown, peers ...rotunda.Member) *Store {
 	t.Helper()
-	g, err := OpenGallery(GalleryConfig{Folder: folder, Self: "here", Shown: s.Shown, Members: func() []rotunda.Member { return peers }})
+	g, err := Open(Config{Folder: folder, Self: "here", Shown: s.Shown, Members: func() []rotunda.Member { return peers }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,11 +63,11 @@ func somePicture(t *testing.T, shade uint8) []byte {
 	return p
 }
 
-func TestGalleryFetchesFromOtherNodes(t *testing.T) {
+func TestStoreFetchesFromOtherNodes(t *testing.T) {
 	ctx, mine := t.Context(), somePicture(t, 10)
 	h := HashOf(mine)
 	var origin, liar, lost atomic.Int32
-	g := openGallery(t, t.TempDir(), shown{h: "origin"},
+	g := openStore(t, t.TempDir(), shown{h: "origin"},
 		serve(t, "liar", &liar, func(w http.ResponseWriter, _ Hash) { _, _ = w.Write([]byte("another")) }),
 		serve(t, "origin", &origin, func(w http.ResponseWriter, _ Hash) { _, _ = w.Write(mine) }))
 	var wg sync.WaitGroup
@@ -84,7 +85,7 @@ func TestGalleryFetchesFromOtherNodes(t *testing.T) {
 	// The node that took it is gone: others are asked, and what they answer must fit the name.
 	elsewhere := HashOf(somePicture(t, 20))
 	var has atomic.Int32
-	g = openGallery(t, t.TempDir(), shown{elsewhere: "gone", HashOf(nil): "gone"},
+	g = openStore(t, t.TempDir(), shown{elsewhere: "gone", HashOf(nil): "gone"},
 		serve(t, "liar", &liar, func(w http.ResponseWriter, _ Hash) { _, _ = w.Write([]byte("another")) }),
 		serve(t, "endless", &lost, func(w http.ResponseWriter, _ Hash) { _, _ = w.Write([]byte(strings.Repeat("x", 1<<20))) }),
 		serve(t, "bouncer", &lost, func(w http.ResponseWriter, _ Hash) {
@@ -101,10 +102,10 @@ func TestGalleryFetchesFromOtherNodes(t *testing.T) {
 }
 
 // Nobody can make a node ask others for what no profile shows, or again and again for what nobody has.
-func TestGalleryAsksNoMoreThanItMust(t *testing.T) {
+func TestStoreAsksNoMoreThanItMust(t *testing.T) {
 	var asked atomic.Int32
 	h, other := HashOf([]byte("nobody has it")), HashOf([]byte("no profile shows it"))
-	g := openGallery(t, t.TempDir(), shown{h: "peer"}, serve(t, "peer", &asked, func(w http.ResponseWriter, _ Hash) { w.WriteHeader(404) }))
+	g := openStore(t, t.TempDir(), shown{h: "peer"}, serve(t, "peer", &asked, func(w http.ResponseWriter, _ Hash) { w.WriteHeader(404) }))
 	for range 50 {
 		for _, h := range []Hash{h, other, "", "../../secret", Hash(strings.Repeat("Z", 64))} {
 			if _, err := g.Get(t.Context(), h); !errors.Is(err, ErrUnknown) {
@@ -117,9 +118,9 @@ func TestGalleryAsksNoMoreThanItMust(t *testing.T) {
 	}
 }
 
-func TestGalleryIsBounded(t *testing.T) {
+func TestStoreIsBounded(t *testing.T) {
 	folder, s := t.TempDir(), shown{}
-	g := openGallery(t, folder, s)
+	g := openStore(t, folder, s)
 	var all []Hash
 	var size int64
 	for i := range 10 {
@@ -150,7 +151,7 @@ func TestGalleryIsBounded(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(folder, "tmp"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	again := openGallery(t, folder, s)
+	again := openStore(t, folder, s)
 	if _, err := again.Here(all[0]); !errors.Is(err, ErrUnknown) {
 		t.Errorf("a damaged file: %v, want ErrUnknown", err)
 	}
@@ -163,14 +164,14 @@ func TestGalleryIsBounded(t *testing.T) {
 }
 
 // An upload waits only for those of its own sender, and not for ever. A refusal does not wait.
-func TestGalleryDecodesOneUploadOfEachSender(t *testing.T) {
-	g, upload := openGallery(t, t.TempDir(), shown{}), asPNG(t, halves(5, 5, red, blue))
+func TestStoreDecodesOneUploadOfEachSender(t *testing.T) {
+	g, upload := openStore(t, t.TempDir(), shown{}), asPNG(t, halves(5, 5, red, blue))
 	freeSender, _ := g.sending.Take(t.Context(), "eve")
 	freeDecoder, _ := g.decoding.Take(t.Context(), "")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
-	if _, err := g.Add(ctx, upload, "eve"); !errors.Is(err, ErrUnavailable) {
-		t.Errorf("a second upload of the sender: %v, want ErrUnavailable", err)
+	if _, err := g.Add(ctx, upload, "eve"); !errors.Is(err, logstate.ErrUnavailable) {
+		t.Errorf("a second upload of the sender: %v, want logstate.ErrUnavailable", err)
 	}
 	if _, err := g.Add(t.Context(), progressiveJPEG(2048, 600), "eve"); !errors.Is(err, ErrInvalid) {
 		t.Errorf("a picture of 600 scans: %v, want ErrInvalid", err)

@@ -1,4 +1,4 @@
-package people
+package avatar
 
 import (
 	"cmp"
@@ -17,15 +17,16 @@ import (
 
 	"rotunda"
 	"rotunda/control/budget"
+	"rotunda/control/logstate"
 	"rotunda/internal/jobstatus"
 	"rotunda/internal/network"
 	"rotunda/internal/wait"
 )
 
-// Bounds of a gallery.
+// Bounds of a store.
 const (
-	// galleryMax is how many bytes of pictures a node keeps; the least recently used go first. Current uploads to this node stay.
-	galleryMax = 256 << 20
+	// storeMax is how many bytes of pictures a node keeps; the least recently used go first. Current uploads to this node stay.
+	storeMax = 256 << 20
 	// fetchMax is how long another node may take to hand a picture over, and peersMax how many are asked.
 	fetchMax = 2 * time.Second
 	peersMax = 4
@@ -38,8 +39,8 @@ const (
 	evictionsMax = 16
 )
 
-// GalleryConfig is what a Gallery needs.
-type GalleryConfig struct {
+// Config is what a Store needs.
+type Config struct {
 	Folder  string                  // made where it does not exist
 	Self    rotunda.NodeID          // this node, which is not asked
 	Members func() []rotunda.Member // whom to ask for pictures; nil: nobody
@@ -48,15 +49,15 @@ type GalleryConfig struct {
 	Now     func() time.Time        // nil: time.Now
 	Jobs    *jobstatus.Board        // receives the results of deletions; may be nil
 
-	// Shown is Store.Shown. Only the avatars that a profile shows are served and kept.
+	// Shown is people.Store.Shown. Only the avatars that a profile shows are served and kept.
 	Shown func(context.Context, Hash) (origin rotunda.NodeID, ok bool, err error)
 }
 
-// Gallery keeps pictures in a folder, as a cache with a bound: what is missing here is fetched from another node, first of
+// Store keeps pictures in a folder, as a cache with a bound: what is missing here is fetched from another node, first of
 // all from the one that took it, and believed because of its hash. Only members of the mesh are ever asked, never an
 // address that somebody sent.
-type Gallery struct {
-	cfg      GalleryConfig
+type Store struct {
+	cfg      Config
 	root     *os.Root
 	bytesMax int64
 	decoding *wait.Slots // of the node
@@ -86,8 +87,8 @@ type fetching struct {
 	err     error
 }
 
-// OpenGallery opens the folder of pictures. Close it.
-func OpenGallery(cfg GalleryConfig) (*Gallery, error) {
+// Open opens the folder of pictures. Close it.
+func Open(cfg Config) (*Store, error) {
 	if err := os.MkdirAll(cfg.Folder, 0o700); err != nil {
 		return nil, err
 	}
@@ -108,8 +109,8 @@ func OpenGallery(cfg GalleryConfig) (*Gallery, error) {
 		cfg.Now = time.Now
 	}
 	missing, _ := lru.New[Hash, time.Time](missingMax) // fails only for a size below 1
-	g := &Gallery{
-		cfg: cfg, root: root, bytesMax: galleryMax, decoding: wait.NewSlots(decodersMax), sending: wait.NewSlots(1), kept: map[Hash]*keptPicture{},
+	g := &Store{
+		cfg: cfg, root: root, bytesMax: storeMax, decoding: wait.NewSlots(decodersMax), sending: wait.NewSlots(1), kept: map[Hash]*keptPicture{},
 		running: map[Hash]*fetching{}, missing: missing,
 	}
 	if err := g.scan(); err != nil {
@@ -119,13 +120,13 @@ func OpenGallery(cfg GalleryConfig) (*Gallery, error) {
 }
 
 // Close lets go of the folder.
-func (g *Gallery) Close() error {
+func (g *Store) Close() error {
 	g.cfg.Client.CloseIdleConnections()
 	return g.root.Close()
 }
 
 // scan takes stock of the folder, the files written last counting as used last.
-func (g *Gallery) scan() error {
+func (g *Store) scan() error {
 	folder, err := g.root.Open(".")
 	if err != nil {
 		return err
@@ -157,11 +158,11 @@ func (g *Gallery) scan() error {
 }
 
 // square calls Square when it is the upload's turn.
-func (g *Gallery) square(ctx context.Context, upload []byte, senders []string) ([]byte, error) {
+func (g *Store) square(ctx context.Context, upload []byte, senders []string) ([]byte, error) {
 	if _, err := codecOf(upload); err != nil { // a refusal does not wait
 		return nil, err
 	}
-	busy := fmt.Errorf("other avatars are being processed: %w", ErrUnavailable)
+	busy := fmt.Errorf("other avatars are being processed: %w", logstate.ErrUnavailable)
 	for _, sender := range senders {
 		free, ok := g.sending.Take(ctx, sender)
 		if !ok {
@@ -178,8 +179,8 @@ func (g *Gallery) square(ctx context.Context, upload []byte, senders []string) (
 }
 
 // Add makes a picture of an upload, keeps it and returns its name. senders identify who has sent it, from the user to their address. Each has
-// one upload decoded at a time, so that none occupies all decoders. Errors: ErrInvalid; ErrUnavailable if ctx ends before the upload's turn.
-func (g *Gallery) Add(ctx context.Context, upload []byte, senders ...string) (Hash, error) {
+// one upload decoded at a time, so that none occupies all decoders. Errors: ErrInvalid; logstate.ErrUnavailable if ctx ends before the upload's turn.
+func (g *Store) Add(ctx context.Context, upload []byte, senders ...string) (Hash, error) {
 	picture, err := g.square(ctx, upload, senders)
 	if err != nil {
 		return "", err
@@ -191,8 +192,8 @@ func (g *Gallery) Add(ctx context.Context, upload []byte, senders ...string) (Ha
 	return h, err
 }
 
-// Here is the picture if this node has it. The error wraps ErrUnknown where it has not, and ErrUnavailable if it cannot be read now.
-func (g *Gallery) Here(h Hash) ([]byte, error) {
+// Here is the picture if this node has it. The error wraps ErrUnknown where it has not, and logstate.ErrUnavailable if it cannot be read now.
+func (g *Store) Here(h Hash) ([]byte, error) {
 	g.mu.Lock()
 	k := g.kept[h]
 	if k != nil {
@@ -208,7 +209,7 @@ func (g *Gallery) Here(h Hash) ([]byte, error) {
 		return picture, nil
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) { // the file may be intact, and the only copy
-		return nil, fmt.Errorf("picture: %w: %v", ErrUnavailable, err)
+		return nil, fmt.Errorf("picture: %w: %v", logstate.ErrUnavailable, err)
 	}
 	g.drop(h) // gone or damaged: another node's is as good
 	return nil, fmt.Errorf("picture: %w", ErrUnknown)
@@ -216,7 +217,7 @@ func (g *Gallery) Here(h Hash) ([]byte, error) {
 
 // Get is the picture, fetched from another node where this one has not got it. The error wraps ErrUnknown where nobody
 // has, and for pictures that no profile shows.
-func (g *Gallery) Get(ctx context.Context, h Hash) ([]byte, error) {
+func (g *Store) Get(ctx context.Context, h Hash) ([]byte, error) {
 	if !h.Valid() {
 		return nil, fmt.Errorf("picture: %w", ErrUnknown)
 	}
@@ -249,13 +250,13 @@ func (g *Gallery) Get(ctx context.Context, h Hash) ([]byte, error) {
 	}
 	g.mu.Unlock()
 	if !wait.Receive(ctx, f.done) {
-		return nil, fmt.Errorf("picture: %w", ErrUnavailable)
+		return nil, fmt.Errorf("picture: %w", logstate.ErrUnavailable)
 	}
 	return f.picture, f.err
 }
 
 // fetch asks other nodes for the picture, and tells everybody who waits for it.
-func (g *Gallery) fetch(ctx context.Context, origin rotunda.NodeID, h Hash, f *fetching) {
+func (g *Store) fetch(ctx context.Context, origin rotunda.NodeID, h Hash, f *fetching) {
 	// Whoever asked first may leave; the others still wait.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*fetchMax)
 	defer cancel()
@@ -278,7 +279,7 @@ func (g *Gallery) fetch(ctx context.Context, origin rotunda.NodeID, h Hash, f *f
 }
 
 // peers are whom to ask, the node that took the picture first.
-func (g *Gallery) peers(origin rotunda.NodeID) []rotunda.Member {
+func (g *Store) peers(origin rotunda.NodeID) []rotunda.Member {
 	if g.cfg.Members == nil {
 		return nil
 	}
@@ -298,7 +299,7 @@ func (g *Gallery) peers(origin rotunda.NodeID) []rotunda.Member {
 }
 
 // ask fetches a picture from one node, which does not ask others.
-func (g *Gallery) ask(ctx context.Context, m rotunda.Member, h Hash) ([]byte, error) {
+func (g *Store) ask(ctx context.Context, m rotunda.Member, h Hash) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchMax)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, m.Addresses.HTTP+"/v1/avatars/"+string(h)+"?here=true", nil)
@@ -323,8 +324,8 @@ func (g *Gallery) ask(ctx context.Context, m rotunda.Member, h Hash) ([]byte, er
 	return picture, nil
 }
 
-// keep stores an avatar, and evicts others if the gallery is full.
-func (g *Gallery) keep(ctx context.Context, h Hash, picture []byte, uploaded bool) error {
+// keep stores an avatar, and evicts others if the store is full.
+func (g *Store) keep(ctx context.Context, h Hash, picture []byte, uploaded bool) error {
 	g.mu.Lock()
 	have := g.noteUse(h, uploaded)
 	g.mu.Unlock()
@@ -348,7 +349,7 @@ func (g *Gallery) keep(ctx context.Context, h Hash, picture []byte, uploaded boo
 }
 
 // noteUse marks an avatar as recently used, and reports whether it is stored. The caller holds g.mu.
-func (g *Gallery) noteUse(h Hash, uploaded bool) bool {
+func (g *Store) noteUse(h Hash, uploaded bool) bool {
 	k := g.kept[h]
 	if k == nil {
 		return false
@@ -360,8 +361,8 @@ func (g *Gallery) noteUse(h Hash, uploaded bool) bool {
 	return true
 }
 
-// evict deletes the least recently used avatars other than added, while the gallery exceeds its size.
-func (g *Gallery) evict(ctx context.Context, added Hash) {
+// evict deletes the least recently used avatars other than added, while the store exceeds its size.
+func (g *Store) evict(ctx context.Context, added Hash) {
 	g.mu.Lock()
 	excess := g.bytes - g.bytesMax
 	var candidates []Hash
@@ -388,7 +389,7 @@ func (g *Gallery) evict(ctx context.Context, added Hash) {
 }
 
 // drop deletes a picture and returns its size.
-func (g *Gallery) drop(h Hash) (size int64) {
+func (g *Store) drop(h Hash) (size int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	before := g.bytes
@@ -397,7 +398,7 @@ func (g *Gallery) drop(h Hash) (size int64) {
 }
 
 // remove deletes an avatar's file. The caller holds g.mu.
-func (g *Gallery) remove(h Hash) error {
+func (g *Store) remove(h Hash) error {
 	if err := g.root.Remove(string(h)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}

@@ -1,9 +1,7 @@
-package people
+package avatar
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"image"
 	"image/color"
@@ -177,26 +175,4 @@ func encodeSquare(img *image.RGBA) ([]byte, error) {
 		}
 	}
 	return nil, fmt.Errorf("picture: %w: does not fit into %d bytes", ErrInvalid, PictureMax)
-}
-
-// HashOf is the name of a picture.
-func HashOf(picture []byte) Hash {
-	sum := sha256.Sum256(picture)
-	return Hash(hex.EncodeToString(sum[:]))
-}
-
-// MediaType is that of a picture that Square made.
-func MediaType(picture []byte) string {
-	if bytes.HasPrefix(picture, []byte("\xff\xd8")) {
-		return "image/jpeg"
-	}
-	return "image/png"
-}
-
-// PicturePath is where every node has a picture; empty for none.
-func PicturePath(h Hash) string {
-	if h == "" {
-		return ""
-	}
-	return "/v1/avatars/" + string(h)
 }

@@ -1,4 +1,4 @@
-package people
+package avatar
 
 import (
 	"bytes"

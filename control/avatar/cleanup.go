@@ -1,4 +1,4 @@
-package people
+package avatar
 
 import (
 	"context"
@@ -22,7 +22,7 @@ const (
 )
 
 // Recheck makes Run delete an avatar soon, unless a profile shows it. It does not block.
-func (g *Gallery) Recheck(h Hash) {
+func (g *Store) Recheck(h Hash) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if k := g.kept[h]; k != nil {
@@ -31,7 +31,7 @@ func (g *Gallery) Recheck(h Hash) {
 }
 
 // Run deletes the avatars that no profile shows, until ctx ends.
-func (g *Gallery) Run(ctx context.Context) error {
+func (g *Store) Run(ctx context.Context) error {
 	for wait.Sleep(ctx, cleanEvery) {
 		if due := g.dueForCheck(); len(due) > 0 {
 			g.cfg.Jobs.Record(jobstatus.AvatarDeletion, "", g.clean(ctx, due))
@@ -41,7 +41,7 @@ func (g *Gallery) Run(ctx context.Context) error {
 }
 
 // dueForCheck returns up to checksMax avatars. It prefers those that a profile has stopped showing.
-func (g *Gallery) dueForCheck() []Hash {
+func (g *Store) dueForCheck() []Hash {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	var removed, others []Hash
@@ -59,7 +59,7 @@ func (g *Gallery) dueForCheck() []Hash {
 	return due[:min(len(due), checksMax)]
 }
 
-func (g *Gallery) clean(ctx context.Context, due []Hash) error {
+func (g *Store) clean(ctx context.Context, due []Hash) error {
 	for _, h := range due {
 		removed := g.swapRemoved(h, false) // before the lookup, so that a removal during it leads to another check
 		_, shown, err := g.cfg.Shown(ctx, h)
@@ -76,7 +76,7 @@ func (g *Gallery) clean(ctx context.Context, due []Hash) error {
 	return nil
 }
 
-func (g *Gallery) swapRemoved(h Hash, removed bool) (was bool) {
+func (g *Store) swapRemoved(h Hash, removed bool) (was bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if k := g.kept[h]; k != nil {
@@ -86,7 +86,7 @@ func (g *Gallery) swapRemoved(h Hash, removed bool) (was bool) {
 }
 
 // checked records the result of a check, and deletes the avatar if it is certainly unused.
-func (g *Gallery) checked(h Hash, shown, removed bool) error {
+func (g *Store) checked(h Hash, shown, removed bool) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	k, now := g.kept[h], g.cfg.Now()

@@ -1,10 +1,12 @@
-package people
+package avatar
 
 import (
 	"errors"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"rotunda/control/logstate"
 
 	"pgregory.net/rapid"
 )
@@ -19,9 +21,9 @@ func TestUploadsAreKept(t *testing.T) {
 			t.Fatal(err)
 		}
 		log, known := shown{}, shown{}
-		var g *Gallery
+		var g *Store
 		open := func() {
-			if g, err = OpenGallery(GalleryConfig{Folder: folder, Self: "here", Shown: known.Shown}); err != nil {
+			if g, err = Open(Config{Folder: folder, Self: "here", Shown: known.Shown}); err != nil {
 				t.Fatal(err)
 			}
 			g.bytesMax = 3
@@ -62,7 +64,7 @@ func TestUnreadableAndForeignFilesAreKept(t *testing.T) {
 	if err := os.Mkdir(foreign, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	g, picture := openGallery(t, folder, shown{}), []byte("picture")
+	g, picture := openStore(t, folder, shown{}), []byte("picture")
 	if _, err := os.Stat(foreign); err != nil {
 		t.Errorf("a foreign entry was deleted: %v", err)
 	}
@@ -75,8 +77,8 @@ func TestUnreadableAndForeignFilesAreKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.root = closed // every read fails, as if file descriptors were exhausted
-	if _, err := g.Here(HashOf(picture)); !errors.Is(err, ErrUnavailable) {
-		t.Errorf("while reads fail: %v, want ErrUnavailable", err)
+	if _, err := g.Here(HashOf(picture)); !errors.Is(err, logstate.ErrUnavailable) {
+		t.Errorf("while reads fail: %v, want logstate.ErrUnavailable", err)
 	}
 	g.root = root
 	if _, err := g.Here(HashOf(picture)); err != nil {

@@ -1,9 +1,8 @@
-package people
+package avatar_test
 
 import (
 	"context"
 	"errors"
-	"image/color"
 	"os"
 	"sync/atomic"
 	"testing"
@@ -11,17 +10,19 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/avatar"
 	"rotunda/control/eventlog"
+	"rotunda/control/people"
 )
 
 // An avatar's file is deleted within a minute of its last use. If the log merely lacks the profile, it is kept for a week.
 func TestUnusedAvatarsAreDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var g *Gallery
+		var g *avatar.Store
 		log, ctx, folder := new(eventlog.Memory), t.Context(), t.TempDir()
-		s := New(Config{Log: log, PictureRemoved: func(h Hash) { g.Recheck(h) }, Responsible: func() bool { return false }})
+		s := people.New(people.Config{Log: log, PictureRemoved: func(h avatar.Hash) { g.Recheck(h) }, Responsible: func() bool { return false }})
 		var lost atomic.Bool
-		g, err := OpenGallery(GalleryConfig{Folder: folder, Shown: func(ctx context.Context, h Hash) (rotunda.NodeID, bool, error) {
+		g, err := avatar.Open(avatar.Config{Folder: folder, Shown: func(ctx context.Context, h avatar.Hash) (rotunda.NodeID, bool, error) {
 			origin, shown, err := s.Shown(ctx, h)
 			return origin, shown && !lost.Load(), err
 		}})
@@ -33,9 +34,9 @@ func TestUnusedAvatarsAreDeleted(t *testing.T) {
 		go g.Run(ctx)
 		<-s.Ready()
 		upload := func(shade uint8, users ...rotunda.UserID) (err error) {
-			h, err := g.Add(ctx, asPNG(t, halves(50, 50, color.NRGBA{shade, 0, 0, 255}, blue)))
+			h, err := g.Add(ctx, avatar.SomePicture(t, shade))
 			for _, u := range users {
-				_, failed := s.EditProfile(ctx, u, time.Time{}, func(p *Profile) { p.Avatar = h })
+				_, failed := s.EditProfile(ctx, u, time.Time{}, func(p *people.Profile) { p.Avatar = h })
 				err = errors.Join(err, failed)
 			}
 			return err
@@ -54,7 +55,7 @@ func TestUnusedAvatarsAreDeleted(t *testing.T) {
 		step("both are deleted", s.Forget(ctx, "bob", "bob"), time.Minute, 1)
 
 		lost.Store(true)
-		step("the log is lost", nil, unusedGrace, 1)
-		step("it is not restored", nil, 2*recheckEvery, 0)
+		step("the log is lost", nil, avatar.UnusedGrace, 1)
+		step("it is not restored", nil, 2*avatar.RecheckEvery, 0)
 	})
 }

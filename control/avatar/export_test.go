@@ -1,0 +1,5 @@
+package avatar
+
+const UnusedGrace, RecheckEvery = unusedGrace, recheckEvery
+
+var SomePicture = somePicture
