@@ -230,7 +230,8 @@ func TestOtherStreamsAreRepaired(t *testing.T) {
 				}
 			}
 			synctest.Wait()
-			n := startWith(t, Config{Log: eventlog.RoomsOnly(log), Node: "n1", Streams: map[roomID]RepairFunc{people.Chain: store.Repair, residency.Chain: ring.Repair}})
+			streams := map[roomID]RepairFunc{people.Chain: store.Repair, residency.Chain: ring.Repair}
+			n := startWith(t, Config{Log: eventlog.RoomsOnly(log), Node: "n1", Streams: streams})
 			for _, id := range []roomID{people.Chain, residency.Chain} {
 				end := headOf(t, log, id)
 				log.Log.(*eventlog.Memory).Damage(id, func(s *eventlog.Stored) { change.Do(s, 1) })

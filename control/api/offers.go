@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"rotunda/control/people"
+	"rotunda/control/report"
 	"rotunda/control/room"
 )
 
@@ -68,7 +68,7 @@ type EvidenceOffer struct {
 	Audio bool // the evidence includes the reported speaker's last minute
 	// Keep is called after a report was stored. s is nil if the report concerns no room. audible says whether the report is about
 	// speech that its reporter was allowed to hear.
-	Keep func(ctx context.Context, s *room.State, r people.Report, audible bool)
+	Keep func(ctx context.Context, s *room.State, r report.Report, audible bool)
 }
 
 // OfferEvidence declares that reports have evidence. Call it from Extension.Routes.

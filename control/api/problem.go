@@ -24,6 +24,7 @@ import (
 	"rotunda/control/delivery"
 	"rotunda/control/live"
 	"rotunda/control/people"
+	"rotunda/control/report"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
 )
@@ -180,6 +181,7 @@ var rules = []rule{
 	{err: ErrErased, status: 404, slug: "erased", title: "This room was erased"},
 	{err: control.ErrUnknownRoom, status: 404, slug: "unknown-room", title: "There is no such room"},
 	{err: people.ErrUnknown, status: 404, slug: "unknown", title: "Resource not found", tell: true},
+	{err: report.ErrUnknown, status: 404, slug: "unknown", title: "Resource not found", tell: true},
 	{err: avatar.ErrUnknown, status: 404, slug: "unknown", title: "Resource not found", tell: true},
 	{err: ErrNothingKept, status: 404, slug: "nothing-kept", title: "No audio is available for this room", tell: true},
 	{err: control.ErrNoFence, status: 403, slug: "fence-off", title: "This node has no region key and cannot restrict rooms to regions"},
@@ -191,6 +193,7 @@ var rules = []rule{
 	{err: room.ErrNoChannel, status: 404, slug: "unknown-language", title: "The room is not available in this language", tell: true},
 	{err: room.ErrFull, status: 409, slug: "full", title: "The limit has been reached", tell: true},
 	{err: people.ErrFull, status: 409, slug: "full", title: "The limit has been reached", tell: true},
+	{err: report.ErrFull, status: 409, slug: "full", title: "The limit has been reached", tell: true},
 	{err: errStorage, status: 409, slug: "full", title: "The limit has been reached", tell: true},
 	{err: room.ErrEnded, status: 409, slug: "ended", title: "The room has ended"},
 	{err: room.ErrNotLive, status: 409, slug: "not-live", title: "The room is not live", retry: 2 * time.Second}, // WHEP asks for a time
@@ -201,6 +204,7 @@ var rules = []rule{
 	{err: ErrTooLarge, status: 413, slug: "body-too-large", title: "The body is too large", tell: true},
 	{err: room.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: people.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
+	{err: report.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: avatar.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: ErrCursor, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errKey, status: 422, slug: "invalid", title: "The request is not valid", tell: true},

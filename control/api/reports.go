@@ -12,7 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/live"
-	"rotunda/control/people"
+	"rotunda/control/report"
 	"rotunda/control/room"
 )
 
@@ -35,12 +35,12 @@ type Report struct {
 	Answer string         `json:"answer,omitempty" example:"Banned. Thank you." doc:"The operator's answer."`
 	Closed *time.Time     `json:"closedAt,omitempty" doc:"When the report was answered."`
 
-	Subject people.Subject `json:"subject,omitempty" enum:"replay,host" example:"replay" doc:"Set if a replay or a host's page was reported."`
+	Subject report.Subject `json:"subject,omitempty" enum:"replay,host" example:"replay" doc:"Set if a replay or a host's page was reported."`
 	Danger  bool           `json:"danger,omitempty" example:"false" doc:"Whether the reporter said that someone is in danger."`
 }
 
 // ReportOf is a report as its reporter sees it.
-func ReportOf(r people.Report) Report {
+func ReportOf(r report.Report) Report {
 	out := Report{ID: r.ID, At: r.At, Room: r.Room, User: r.User, Reason: r.Reason, Note: r.Note, Open: r.Open(), Answer: r.Answer}
 	out.Subject, out.Danger = r.Subject, r.Urgent()
 	if r.Anonymous {
@@ -53,8 +53,8 @@ func ReportOf(r people.Report) Report {
 }
 
 // Report returns the report that b describes.
-func (b NoticeBody) Report(subject people.Subject) people.Report {
-	return people.Report{Subject: subject, Reason: b.Reason, Note: b.Note, Danger: b.Danger}
+func (b NoticeBody) Report(subject report.Subject) report.Report {
+	return report.Report{Subject: subject, Reason: b.Reason, Note: b.Note, Danger: b.Danger}
 }
 
 // NoticeOperation completes an operation that calls FileNotice.
@@ -68,7 +68,7 @@ func (a *Router) NoticeOperation(op Operation) Operation {
 }
 
 // FileNotice is like FileReport, for a caller who may have no token. s is nil if the report concerns no room.
-func (a *Router) FileNotice(ctx context.Context, s *room.State, r people.Report) (*BodyOf[Report], error) {
+func (a *Router) FileNotice(ctx context.Context, s *room.State, r report.Report) (*BodyOf[Report], error) {
 	c, ok := OptionalClaims(ctx)
 	limiter, caller := a.limits.Reports, "user "+string(c.User)
 	if !ok {
@@ -79,7 +79,7 @@ func (a *Router) FileNotice(ctx context.Context, s *room.State, r people.Report)
 	}
 	if !ok { // 16 bits of the address's keyed hash are enough for a limit, and too few to identify the reporter
 		sum := a.keys.Load().derivedSigner().Digest("reporter", caller)
-		c.User = rotunda.UserID(fmt.Sprintf("%s%x", people.TokenlessPrefix, sum[:2]))
+		c.User = rotunda.UserID(fmt.Sprintf("%s%x", report.TokenlessPrefix, sum[:2]))
 	}
 	ctx, err := a.Meter(context.WithValue(ctx, claimsKey{}, c), Reserved, c, "")
 	if err != nil {
@@ -96,12 +96,12 @@ func (a *Router) ReportOperation(op Operation) Operation {
 }
 
 // FileReport sends the caller's report about a room to the operator. r holds its subject, reason and note.
-func (a *Router) FileReport(ctx context.Context, s *room.State, r people.Report) (*BodyOf[Report], error) {
+func (a *Router) FileReport(ctx context.Context, s *room.State, r report.Report) (*BodyOf[Report], error) {
 	return a.fileReport(ctx, s, r, false)
 }
 
 // FileSpeechReport is like FileReport, but its evidence can include audio if the caller may listen. pass is as for MayListen.
-func (a *Router) FileSpeechReport(ctx context.Context, s *room.State, r people.Report, pass string) (*BodyOf[Report], error) {
+func (a *Router) FileSpeechReport(ctx context.Context, s *room.State, r report.Report, pass string) (*BodyOf[Report], error) {
 	c := ClaimsOf(ctx)
 	err := a.MayListen(s, c, pass)
 	if errors.Is(err, room.ErrEnded) && (!s.Locked() || c.User == s.Host || s.Role(c.User).OnStage()) { // a report may follow the end
@@ -110,14 +110,14 @@ func (a *Router) FileSpeechReport(ctx context.Context, s *room.State, r people.R
 	return a.fileReport(ctx, s, r, err == nil)
 }
 
-func (a *Router) fileReport(ctx context.Context, s *room.State, r people.Report, audible bool) (_ *BodyOf[Report], err error) {
+func (a *Router) fileReport(ctx context.Context, s *room.State, r report.Report, audible bool) (_ *BodyOf[Report], err error) {
 	c := ClaimsOf(ctx)
 	if r.By = c.User; s == nil {
 		r.ByName = c.Name
 	} else {
 		r = a.withRoom(ctx, s, r)
 	}
-	if r, err = a.cfg.People.Report(ctx, r); err != nil {
+	if r, err = a.cfg.People.Reports.File(ctx, r); err != nil {
 		return nil, err
 	}
 	if keep := a.offers.Evidence.Keep; keep != nil {
@@ -127,7 +127,7 @@ func (a *Router) fileReport(ctx context.Context, s *room.State, r people.Report,
 }
 
 // withRoom adds the room, and who is responsible for it, to the caller's report.
-func (a *Router) withRoom(ctx context.Context, s *room.State, r people.Report) people.Report {
+func (a *Router) withRoom(ctx context.Context, s *room.State, r report.Report) report.Report {
 	text := s.Text()
 	encoded, _ := json.Marshal(text) // strings always encode
 	digest := a.keys.Load().derivedSigner().Digest("reported text", string(s.ID)+string(encoded))

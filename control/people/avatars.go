@@ -11,6 +11,7 @@ import (
 	"rotunda"
 	"rotunda/control/avatar"
 	"rotunda/control/eventlog"
+	"rotunda/control/logstate"
 )
 
 // Shown reports whether a profile has the avatar, and one of the nodes that received its upload. The error wraps ErrUnavailable.
@@ -77,7 +78,7 @@ func (s *Store) MoveAvatar(ctx context.Context, h avatar.Hash, to rotunda.NodeID
 		for i, row := range owners {
 			users[i] = userOfKey(row.Key)
 		}
-		return s.retryRows(ctx, func(ctx context.Context) error {
+		return logstate.RetryRows(ctx, s.timeout(2*writeMax), func(ctx context.Context) error {
 			rows, err := s.readRows(ctx, users...)
 			var update eventlog.Update
 			for _, row := range rows {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/report"
 )
 
 // PutProfileInStream stores a profile as release 0.3.0 did.
@@ -16,7 +17,7 @@ func (s *Store) PutProfileInStream(ctx context.Context, u rotunda.UserID, p Prof
 }
 
 // putReportInStream stores a report as release 0.3.0 did.
-func (s *Store) putReportInStream(ctx context.Context, r Report) (Report, error) {
+func (s *Store) putReportInStream(ctx context.Context, r report.Report) (report.Report, error) {
 	f, err := s.write(ctx, FactReported, func(_ *State, now time.Time) (Fact, error) {
 		r.At = now
 		return Fact{At: now, By: r.By, Report: &r}, nil

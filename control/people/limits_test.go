@@ -14,7 +14,7 @@ import (
 	"rotunda/control/logstate"
 )
 
-// Guests have used up their sign-outs and reports. Accounts and operators are not affected, and the stream is still compacted.
+// Guests have used up their sign-outs. Accounts and operators are not affected, and the stream is still compacted.
 func TestGuestsHaveTheirOwnShare(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, ctx := new(eventlog.Memory), t.Context()
@@ -25,14 +25,7 @@ func TestGuestsHaveTheirOwnShare(t *testing.T) {
 			for i := range signOutsMax - 1 {
 				r.State.SignedOut[rotunda.UserID("g_"+avatar.HashOf(fmt.Append(nil, i))[:26])] = time.Now()
 			}
-			for i := range guestReportsMax - 1 {
-				r.State.Reports[fmt.Sprint(i)] = Report{By: rotunda.UserID(fmt.Sprint("g_", i)), At: time.Now()}
-			}
 		})
-		report := func(by rotunda.UserID) error {
-			_, err := s.Report(ctx, Report{By: by, Reason: "Spam", Note: string(by)})
-			return err
-		}
 		for _, c := range []struct {
 			what      string
 			err, want error
@@ -41,9 +34,6 @@ func TestGuestsHaveTheirOwnShare(t *testing.T) {
 			{"another guest's sign-out", s.SignOut(ctx, "g_bob", "g_bob"), ErrFull},
 			{"an account's sign-out", s.SignOut(ctx, "cyd", "cyd"), nil},
 			{"an operator's revocation", s.SignOut(ctx, "olga", "g_bob"), nil},
-			{"the last guest's report", report("g_ada"), nil},
-			{"another guest's report", report("g_bob"), ErrFull},
-			{"an account's report", report("cyd"), nil},
 			{"compaction", s.stream.Finalize(ctx), nil},
 		} {
 			if !errors.Is(c.err, c.want) {
@@ -96,25 +86,4 @@ func TestLostFacts(t *testing.T) {
 	if again := lostFacts(known, restored, eventlog.Tail{}, now); len(lost) != 6 || len(again) != 0 || len(restored.Forgotten) != 1 {
 		t.Errorf("%d facts were lost, want 6; still missing: %v; withdrawals: %v", len(lost), again, restored.Forgotten)
 	}
-}
-
-func TestReportsWithoutATokenLeaveRoomForGuests(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := New(Config{Log: new(eventlog.Memory)})
-		go s.Run(t.Context())
-		<-s.Ready()
-		s.stream.Update(func(r *logstate.Replica[State]) {
-			for i := range noticesMax - 1 {
-				r.State.Reports[fmt.Sprint(i)] = Report{By: rotunda.UserID(fmt.Sprint(TokenlessPrefix, i)), At: time.Now()}
-			}
-		})
-		for _, c := range []struct {
-			by   rotunda.UserID
-			want error
-		}{{TokenlessPrefix + "a", nil}, {TokenlessPrefix + "b", ErrFull}, {"g_ada", nil}} {
-			if _, err := s.Report(t.Context(), Report{By: c.by, Reason: "Spam", Note: string(c.by)}); !errors.Is(err, c.want) {
-				t.Errorf("a report by %s: %v, want %v", c.by, err, c.want)
-			}
-		}
-	})
 }

@@ -95,15 +95,12 @@ func (s *Store) watchRows(ctx context.Context) error {
 func (s *Store) rowsChanged(ctx context.Context, changes []eventlog.RowChange) {
 	if changes == nil {
 		s.cache.reset()
-		s.reportList.distrust()
-		_ = s.readOpenReports(ctx) // after an outage, the watch starts again
 	}
+	s.Reports.RowsChanged(ctx, changes)
 	for _, c := range changes {
 		switch picture, isPicture := strings.CutPrefix(c.Key, picturePrefix); {
 		case strings.HasPrefix(c.Key, profilePrefix):
 			s.cache.invalidate(userOfKey(c.Key))
-		case strings.HasPrefix(c.Key, openPrefix):
-			s.reports.note(false, c)
 		case isPicture && c.Deleted && s.cfg.PictureRemoved != nil:
 			hash, _, _ := strings.Cut(picture, "/")
 			s.cfg.PictureRemoved(avatar.Hash(hash))

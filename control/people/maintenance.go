@@ -38,20 +38,22 @@ func (s *Store) maintain(ctx context.Context) error {
 		return err == nil
 	}
 	for wait.Sleep(ctx, maintainEvery) {
-		s.reportList.expire(s.cfg.Now())
+		s.Reports.ExpireCache()
 		if !s.cfg.Available() || !s.cfg.Responsible() {
 			continue
 		}
 		if len(s.streamUsers(1)) > 0 && run(jobstatus.ProfileMigration, "", s.migrateProfiles) {
 			scrubbed = time.Time{}
 		}
-		if len(s.streamReports(func(Report) bool { return true })) > 0 && run(jobstatus.ProfileMigration, "reports", s.moveReports) {
+		oldReports := 0
+		s.stream.View(func(st *State) { oldReports = len(st.Reports) })
+		if oldReports > 0 && run(jobstatus.ProfileMigration, "reports", s.Reports.MoveFromStream) {
 			scrubbed = time.Time{}
 		}
 		if hour := s.cfg.Now().Truncate(scrubEvery); hour.After(scrubbed) && run(jobstatus.UserRetention, string(Chain), s.scrub) {
 			scrubbed = hour
 			run(jobstatus.UserRetention, "sign-outs", s.moveSignOuts)
-			run(jobstatus.UserRetention, "reports", s.sweepReports)
+			run(jobstatus.UserRetention, "reports", func(ctx context.Context) error { return s.Reports.Sweep(ctx, s.horizon()) })
 		}
 		run(jobstatus.UserRetention, "profiles", func(ctx context.Context) error { return s.sweepBucket(ctx, bucket) })
 		bucket++

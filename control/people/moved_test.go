@@ -14,6 +14,7 @@ import (
 	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
+	"rotunda/control/report"
 )
 
 func runStore(t *testing.T, cfg Config) *Store {
@@ -49,6 +50,7 @@ func TestOldSignOutsLeaveTheStreamAndStayInForce(t *testing.T) {
 		for i := range signOutsKept {
 			mustSucceed(t, s.SignOut(ctx, "olga", rotunda.UserID(fmt.Sprint("user", i))))
 		}
+		const answeredLife, openLife = 90 * 24 * time.Hour, 180 * 24 * time.Hour
 		for _, step := range []struct {
 			age  time.Duration
 			kept int
@@ -99,42 +101,45 @@ func TestReportsMoveToRowsAndExpire(t *testing.T) {
 		log, ctx := new(eventlog.Memory), t.Context()
 		s := runStore(t, Config{Log: log, Now: now})
 		store := s.putReportInStream
-		var want []Report
-		report := func(i int) {
-			r, err := store(ctx, Report{By: rotunda.UserID(fmt.Sprint("g_", i)), Room: "r1", Reason: fmt.Sprint("Spam ", i)})
+		var want []report.Report
+		file := func(i int) {
+			r, err := store(ctx, report.Report{By: rotunda.UserID(fmt.Sprint("g_", i)), Room: "r1", Reason: fmt.Sprint("Spam ", i)})
 			if mustSucceed(t, err); i%2 == 0 {
-				r, err = s.Answer(ctx, "olga", r.ID, "Banned.", nil)
+				r, err = s.Reports.Answer(ctx, "olga", r.ID, "Banned.", nil)
 				mustSucceed(t, err)
 			}
 			want = append(want, r)
 		}
-		for i := range 3 * reportsPerUpdate {
-			report(i)
+		for i := range 2 * eventlog.RowsMax {
+			file(i)
 		}
-		store = s.Report
-		report(1000)
-		report(1001)
+		store = s.Reports.File
+		file(1000)
+		file(1001)
 		time.Sleep(3 * maintainEvery)
 
 		later := runStore(t, Config{Log: log, Now: now})
 		synctest.Wait()
-		open := len(slices.DeleteFunc(slices.Clone(want), func(r Report) bool { return !r.Open() }))
-		if waiting, since := later.Waiting(); waiting != open || !since.Equal(want[1].At) || later.OpenReports()["r1"] != open {
+		open := len(slices.DeleteFunc(slices.Clone(want), func(r report.Report) bool { return !r.Open() }))
+		if waiting, since := later.Reports.Waiting(); waiting != open || !since.Equal(want[1].At) || later.Reports.OpenByRoom()["r1"] != open {
 			t.Errorf("%d reports wait since %v, want %d since %v", waiting, since, open, want[1].At)
 		}
-		if inStream := later.streamReports(func(Report) bool { return true }); len(inStream) > 0 || later.reportList.reports != nil {
-			t.Errorf("a node that nobody has asked holds %d reports", len(inStream)+len(later.reportList.reports))
-		}
-		if got, err := later.Reports(ctx); err != nil || !slices.EqualFunc(got, want, func(a *Report, b Report) bool { return *a == b }) {
+		later.stream.View(func(st *State) {
+			if len(st.Reports) > 0 {
+				t.Errorf("the stream still has %d reports", len(st.Reports))
+			}
+		})
+		if got, err := later.Reports.All(ctx); err != nil || !slices.EqualFunc(got, want, func(a *report.Report, b report.Report) bool { return *a == b }) {
 			t.Errorf("%d reports after the move, want %d: %v", len(got), len(want), err)
 		}
+		const answeredLife, openLife = 90 * 24 * time.Hour, 180 * 24 * time.Hour
 		for _, step := range []struct {
 			age  time.Duration
 			left int
 		}{{answeredLife - time.Hour, len(want)}, {answeredLife, open}, {openLife, 0}} {
 			skew.Store(int64(step.age))
 			time.Sleep(2 * maintainEvery)
-			if got, err := later.Reports(ctx); err != nil || len(got) != step.left {
+			if got, err := later.Reports.All(ctx); err != nil || len(got) != step.left {
 				t.Errorf("after %v there are %d reports, want %d: %v", step.age, len(got), step.left, err)
 			}
 		}
@@ -144,24 +149,21 @@ func TestReportsMoveToRowsAndExpire(t *testing.T) {
 	})
 }
 
-// The operator's answers make space for new reports.
-func TestAnsweredReportsDoNotCountAgainstTheLimit(t *testing.T) {
+func TestBansArePaged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, ctx := runStore(t, Config{Log: new(eventlog.Memory)}), t.Context()
-		var changes []reportChange
-		for i := range guestReportsMax {
-			changes = append(changes, reportChange{next: &Report{ID: fmt.Sprint(i), By: rotunda.UserID(fmt.Sprint("g_", i)), Room: "r1", At: time.Now()}})
+		s := runStore(t, Config{Log: new(eventlog.Memory)})
+		var want, got []rotunda.UserID
+		for i := range 50 {
+			want = append(want, rotunda.UserID(fmt.Sprint("u", 10+i)))
+			mustSucceed(t, s.Ban(t.Context(), "olga", want[i], ""))
 		}
-		for batch := range slices.Chunk(changes, reportsPerUpdate) {
-			mustSucceed(t, s.writeReports(ctx, batch...))
+		for page := s.Bans("", 7); len(page) > 0; page = s.Bans(got[len(got)-1], 7) {
+			for _, b := range page {
+				got = append(got, b.User)
+			}
 		}
-		synctest.Wait()
-		if _, err := s.Report(ctx, Report{By: "g_ada", Room: "r1", Reason: "Spam"}); !errors.Is(err, ErrFull) {
-			t.Errorf("a report beyond the guests' limit: %v", err)
+		if !slices.Equal(got, want) {
+			t.Errorf("the pages have %v, want %v", got, want)
 		}
-		_, err := s.Answer(ctx, "olga", "7", "", nil)
-		mustSucceed(t, err)
-		_, err = s.Report(ctx, Report{By: "g_ada", Room: "r1", Reason: "Spam"})
-		mustSucceed(t, err)
 	})
 }

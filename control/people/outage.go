@@ -84,7 +84,7 @@ func (s *Store) Heard(sealed []byte) error {
 	if !restricts(f.Type) || named.Valid() != nil || rotunda.UserID(f.ID).Valid() != nil || age < -time.Minute || age > heardMax || f.Profile != nil || f.Report != nil {
 		return fmt.Errorf("offline ban or revocation: %w", ErrInvalid)
 	}
-	if err := clean("reason", &f.Reason, ReasonMax, false); err != nil {
+	if err := clean("reason", &f.Reason, ReasonMax); err != nil {
 		return err
 	}
 	return s.hold(f, false)

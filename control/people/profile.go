@@ -12,14 +12,13 @@ import (
 	"rotunda"
 	"rotunda/control/budget"
 	"rotunda/control/eventlog"
+	"rotunda/control/logstate"
 )
 
 // A profile is a row of the table. While the mesh has a node that knows only the stream, edits are entries of the stream
 // instead. A profile in the stream overrides its user's row until migrateProfiles has moved it there.
 
 const (
-	// editAttemptsMax limits the attempts of an edit that conflicts with others.
-	editAttemptsMax = 8
 	// writesKept is how many edits a row remembers, and writeIDLen is the length of their IDs.
 	writesKept, writeIDLen = 4, 12
 )
@@ -44,7 +43,7 @@ func (s *Store) EditProfile(ctx context.Context, u rotunda.UserID, until time.Ti
 		return p.checked()
 	}
 	var p Profile
-	if err := s.retryRows(ctx, func(ctx context.Context) (err error) {
+	if err := logstate.RetryRows(ctx, s.timeout(2*writeMax), func(ctx context.Context) (err error) {
 		p, err = s.editOnce(ctx, id, u, apply)
 		return err
 	}); err != nil {

@@ -13,6 +13,7 @@ import (
 	"rotunda/control/auth/token"
 	"rotunda/control/budget"
 	"rotunda/control/eventlog"
+	"rotunda/control/logstate"
 )
 
 // recoveryRow is the value of the row recovery/<bucket>/<user>. Nodes do not cache it, and edges cannot read it.
@@ -72,7 +73,7 @@ func (s *Store) newRecoveryRow(c token.Claims, key string) recoveryRow {
 
 // writeRecovery replaces the row of the guest c, unless c is revoked or another device is signing it out.
 func (s *Store) writeRecovery(ctx context.Context, c token.Claims, next func(old recoveryRow) recoveryRow) error {
-	return s.retryRows(ctx, func(ctx context.Context) error {
+	return logstate.RetryRows(ctx, s.timeout(2*writeMax), func(ctx context.Context) error {
 		rows, err := s.table.Get(ctx, recoveryRowKey(c.User))
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrUnavailable, err)

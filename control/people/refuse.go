@@ -43,7 +43,7 @@ func (s *Store) Contact() string { return s.cfg.Contact }
 
 // Ban keeps u out of the mesh, whatever token they have. Errors: ErrInvalid, ErrFull, ErrUnavailable, ErrUnknownOutcome.
 func (s *Store) Ban(ctx context.Context, by, u rotunda.UserID, reason string) error {
-	if err := clean("reason", &reason, ReasonMax, false); err != nil {
+	if err := clean("reason", &reason, ReasonMax); err != nil {
 		return err
 	}
 	_, err := s.write(ctx, FactBanned, func(st *State, now time.Time) (Fact, error) {

@@ -17,6 +17,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/logstate"
 	"rotunda/control/people"
+	"rotunda/control/report"
 )
 
 func check(t *testing.T, err error) {
@@ -261,9 +262,9 @@ func TestRetention(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, ctx, ahead := new(eventlog.Memory), t.Context(), new(atomic.Int64)
 		s := run(t, people.Config{Log: log, Now: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }})
-		answered, err1 := s.Report(ctx, people.Report{By: "bob", Room: "r1", Title: "Answered", Reason: "x"})
-		_, err2 := s.Report(ctx, people.Report{By: "bob", Room: "r2", Title: "Ignored", Reason: "x"})
-		_, err3 := s.Answer(ctx, "olga", answered.ID, "Done.", nil)
+		answered, err1 := s.Reports.File(ctx, report.Report{By: "bob", Room: "r1", Title: "Answered", Reason: "x"})
+		_, err2 := s.Reports.File(ctx, report.Report{By: "bob", Room: "r2", Title: "Ignored", Reason: "x"})
+		_, err3 := s.Reports.Answer(ctx, "olga", answered.ID, "Done.", nil)
 		check(t, errors.Join(err1, err2, err3, s.SignOut(ctx, "g_cyd", "g_cyd"), s.SignOut(ctx, "dan", "dan"), s.Ban(ctx, "olga", "eve", "")))
 		for _, step := range []struct {
 			day  time.Duration

@@ -1,14 +1,13 @@
 package people
 
 import (
-	"cmp"
 	"maps"
-	"slices"
 	"time"
 
 	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/avatar"
+	"rotunda/control/report"
 )
 
 // FactType says what a Fact is.
@@ -42,7 +41,7 @@ type Fact struct {
 	Until   time.Time      `json:"until,omitzero"`
 	Reason  string         `json:"reason,omitempty"`
 	Profile *Profile       `json:"profile,omitempty"`
-	Report  *Report        `json:"report,omitempty"`
+	Report  *report.Report `json:"report,omitempty"`
 	Room    rotunda.RoomID `json:"room,omitempty"`
 	Node    rotunda.NodeID `json:"node,omitempty"`
 	Seq     uint64         `json:"seq,omitempty"`
@@ -56,7 +55,7 @@ type Fact struct {
 // The exported fields are its encoding, too.
 type State struct {
 	Profiles  map[rotunda.UserID]Profile   `json:"profiles"` // those that are not rows yet
-	Reports   map[string]Report            `json:"reports"`
+	Reports   map[string]report.Report     `json:"reports"`
 	Revoked   map[string]time.Time         `json:"revoked"`   // jti → when the token would have ended; zero: not known
 	SignedOut map[rotunda.UserID]time.Time `json:"signedOut"` // tokens issued up to then are refused
 	Banned    map[rotunda.UserID]Ban       `json:"banned"`
@@ -86,7 +85,7 @@ type picture struct {
 // NewState is the state before the first fact.
 func NewState() *State {
 	return &State{
-		Profiles: map[rotunda.UserID]Profile{}, Reports: map[string]Report{}, Revoked: map[string]time.Time{},
+		Profiles: map[rotunda.UserID]Profile{}, Reports: map[string]report.Report{}, Revoked: map[string]time.Time{},
 		SignedOut: map[rotunda.UserID]time.Time{}, Banned: map[rotunda.UserID]Ban{}, pictures: map[avatar.Hash]picture{},
 		Forgotten: map[rotunda.UserID]time.Time{}, Cleared: map[rotunda.UserID]time.Time{}, Erased: map[rotunda.RoomID]time.Time{},
 		RevokedNodes: map[rotunda.NodeID]time.Time{},
@@ -94,15 +93,11 @@ func NewState() *State {
 }
 
 const (
-	// answeredLife is how long an answered report is kept for its reporter to look up.
-	answeredLife = 90 * 24 * time.Hour
 	// forgottenLife is how long it is known that somebody deleted their profile: nodes that were away for so long still take their voice out of recordings.
 	forgottenLife = 90 * 24 * time.Hour
 	// crowdedLife replaces forgottenLife for guests' deletions and for erased rooms while there are more than deletionsMax.
 	crowdedLife  = 24 * time.Hour
 	deletionsMax = 100_000
-	// openLife is how long an unanswered report is kept.
-	openLife = 180 * 24 * time.Hour
 	// GuestTokenLifeMax is the longest life of a token that a node issues to a guest. A guest's sign-out expires with it.
 	GuestTokenLifeMax = 180 * 24 * time.Hour
 )
@@ -227,7 +222,7 @@ func (s *State) sweep(now time.Time) {
 	})
 	maps.DeleteFunc(s.Cleared, func(_ rotunda.UserID, at time.Time) bool { return over(at, forgottenLife) })
 	maps.DeleteFunc(s.SignedOut, func(u rotunda.UserID, at time.Time) bool { return signOutExpired(u, at, now) })
-	maps.DeleteFunc(s.Reports, func(_ string, r Report) bool { return r.expired(now) })
+	maps.DeleteFunc(s.Reports, func(_ string, r report.Report) bool { return r.Expired(now) })
 }
 
 // Refused says whether the token of these claims is believed no more: the error wraps ErrRevoked or ErrBanned. A token
@@ -243,16 +238,4 @@ func (s *State) Refused(c token.Claims) error {
 		return ErrRevoked
 	}
 	return nil
-}
-
-// reports lists those that keep accepts, the oldest first.
-func (s *State) reports(keep func(Report) bool) []Report {
-	var list []Report
-	for _, r := range s.Reports {
-		if keep(r) {
-			list = append(list, r)
-		}
-	}
-	slices.SortFunc(list, func(a, b Report) int { return cmp.Compare(a.Order, b.Order) })
-	return list
 }

@@ -14,7 +14,6 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sync/singleflight"
 
 	"rotunda"
 	"rotunda/control/atomicfile"
@@ -23,6 +22,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/logstate"
 	"rotunda/control/outbox"
+	"rotunda/control/report"
 	"rotunda/internal/jobstatus"
 	"rotunda/internal/wait"
 )
@@ -62,18 +62,17 @@ type Config struct {
 
 // Store is this node's view of the people's chain and its way to write to it. New makes one; Run makes it work.
 type Store struct {
-	reporting singleflight.Group // by content; keeps a crowd from storing the same report many times
+	// Reports shares the table and the stream, and Run maintains it.
+	Reports *report.Store
 
-	cfg        Config
-	changed    pendingChanges
-	outbox     *outbox.Outbox
-	stream     *logstate.Store[State] // its lock also guards held and over
-	table      eventlog.Table
-	cache      *cache
-	signOuts   *lru.Cache[rotunda.UserID, cachedSignOut]
-	reports    reportCache
-	reportList reportList
-	barrier    wait.Barrier // shares the reads of Sync
+	cfg      Config
+	changed  pendingChanges
+	outbox   *outbox.Outbox
+	stream   *logstate.Store[State] // its lock also guards held and over
+	table    eventlog.Table
+	cache    *cache
+	signOuts *lru.Cache[rotunda.UserID, cachedSignOut]
+	barrier  wait.Barrier // shares the reads of Sync
 
 	held map[string]heldFact // by the fact's id
 	over *State              // of held
@@ -112,6 +111,10 @@ func New(cfg Config) *Store {
 				cfg.Logger.Warn("cannot read or compact the user stream in the control log", "error", err)
 			},
 		},
+	})
+	s.Reports = report.New(report.Config{
+		Table: s.table, Stream: streamReports{s}, Now: cfg.Now, Logger: cfg.Logger, Available: cfg.Available, Timeout: s.timeout,
+		NewID: func(ctx context.Context) string { return factID(ctx, FactReported) },
 	})
 	s.outbox = outbox.New(cfg.Outage, cfg.Disk, cfg.Logger)
 	s.outbox.Restore(s.restore)

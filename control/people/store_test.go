@@ -17,6 +17,7 @@ import (
 	"rotunda/control/avatar"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
+	"rotunda/control/report"
 	"rotunda/control/sanitize"
 )
 
@@ -211,7 +212,7 @@ func TestKeys(t *testing.T) {
 		var ids []string
 		for i := range 4 {
 			s := nodes[i%2]
-			r, err := s.Report(ctx, people.Report{By: "bob", Room: "r1", Reason: "x"})
+			r, err := s.Reports.File(ctx, report.Report{By: "bob", Room: "r1", Reason: "x"})
 			if err != nil || r.Reason != "x" {
 				t.Fatalf("%+v, %v", r, err)
 			}
@@ -232,10 +233,10 @@ func TestKeys(t *testing.T) {
 		if ids[0] != ids[1] || ids[1] != ids[2] || ids[2] != ids[3] {
 			t.Errorf("reports %v", ids)
 		}
-		if _, err := nodes[1].Report(people.WithKey(t.Context(), "k2"), people.Report{By: "bob", Room: "r1", Reason: "y"}); err != nil {
+		if _, err := nodes[1].Reports.File(people.WithKey(t.Context(), "k2"), report.Report{By: "bob", Room: "r1", Reason: "y"}); err != nil {
 			t.Fatal(err)
 		}
-		if all, err := nodes[1].Reports(t.Context()); len(all) != 2 {
+		if all, err := nodes[1].Reports.All(t.Context()); len(all) != 2 {
 			t.Errorf("%d reports for two keys: %v", len(all), err)
 		}
 	})
@@ -337,51 +338,51 @@ func TestReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(faultyLog)
 		s, ctx := open(t, log), t.Context()
-		r, err := s.Report(ctx, people.Report{By: "bob", Room: "r1", User: "eve", Reason: " shouting ", Note: "all\nday"})
+		r, err := s.Reports.File(ctx, report.Report{By: "bob", Room: "r1", User: "eve", Reason: " shouting ", Note: "all\nday"})
 		if err != nil || r.ID == "" || !r.Open() || r.Reason != "shouting" {
 			t.Fatalf("%+v, %v", r, err)
 		}
-		for what, bad := range map[string]people.Report{
+		for what, bad := range map[string]report.Report{
 			"no reason": {By: "bob"}, "of spaces": {By: "bob", Reason: "  "}, "invisible": {By: "bob", Reason: "\u200b"},
-			"long": {By: "bob", Reason: "x", Note: strings.Repeat("x", people.NoteMax+1)},
+			"long": {By: "bob", Reason: "x", Note: strings.Repeat("x", report.NoteMax+1)},
 		} {
-			if _, err := s.Report(ctx, bad); !errors.Is(err, people.ErrInvalid) {
+			if _, err := s.Reports.File(ctx, bad); !errors.Is(err, report.ErrInvalid) {
 				t.Errorf("%s: %v, want ErrInvalid", what, err)
 			}
 		}
 		time.Sleep(time.Minute)
-		if _, err := s.Report(ctx, people.Report{By: "kim", Room: "r1", Reason: "x"}); err != nil {
+		if _, err := s.Reports.File(ctx, report.Report{By: "kim", Room: "r1", Reason: "x"}); err != nil {
 			t.Fatal(err)
 		}
-		if n, since := s.Waiting(); n != 2 || !since.Equal(r.At) {
+		if n, since := s.Reports.Waiting(); n != 2 || !since.Equal(r.At) {
 			t.Errorf("%d wait since %v, want 2 since %v", n, since, r.At)
 		}
-		answered, err := s.Answer(ctx, "olga", r.ID, "Banned.", nil)
-		if n, since := s.Waiting(); n != 1 || !since.Equal(r.At.Add(time.Minute)) {
+		answered, err := s.Reports.Answer(ctx, "olga", r.ID, "Banned.", nil)
+		if n, since := s.Reports.Waiting(); n != 1 || !since.Equal(r.At.Add(time.Minute)) {
 			t.Errorf("%d wait since %v after the oldest was answered", n, since)
 		}
 		if err != nil || answered.Open() || answered.AnsweredBy != "olga" || answered.Reason != "shouting" {
 			t.Errorf("answered: %+v, %v", answered, err)
 		}
-		if _, err := s.Answer(ctx, "olga", "nothing", "x", nil); !errors.Is(err, people.ErrUnknown) {
+		if _, err := s.Reports.Answer(ctx, "olga", "nothing", "x", nil); !errors.Is(err, report.ErrUnknown) {
 			t.Errorf("unknown report: %v", err)
 		}
 		for i := range 20 {
-			if _, err := s.Report(ctx, people.Report{By: "tim", Room: "r1", Reason: fmt.Sprint(i)}); err != nil {
+			if _, err := s.Reports.File(ctx, report.Report{By: "tim", Room: "r1", Reason: fmt.Sprint(i)}); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if _, err := s.Report(ctx, people.Report{By: "tim", Room: "r1", Reason: "x"}); !errors.Is(err, people.ErrFull) {
+		if _, err := s.Reports.File(ctx, report.Report{By: "tim", Room: "r1", Reason: "x"}); !errors.Is(err, report.ErrFull) {
 			t.Errorf("the 21st open report of one person: %v, want ErrFull", err)
 		}
-		if _, err := s.Report(ctx, people.Report{By: "tom", Room: "r1", Reason: "y"}); err != nil {
+		if _, err := s.Reports.File(ctx, report.Report{By: "tom", Room: "r1", Reason: "y"}); err != nil {
 			t.Errorf("another person's: %v", err)
 		}
-		if mine, err := s.ReportsBy(ctx, "tim"); len(mine) != 20 {
+		if mine, err := s.Reports.By(ctx, "tim"); len(mine) != 20 {
 			t.Errorf("tim has %d reports: %v", len(mine), err)
 		}
 		other := open(t, log)
-		if got, _ := other.Reports(ctx); len(got) != 23 || *got[0] != answered {
+		if got, _ := other.Reports.All(ctx); len(got) != 23 || *got[0] != answered {
 			t.Errorf("a later node has %+v, want %+v", got, answered)
 		}
 	})

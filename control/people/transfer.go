@@ -12,6 +12,7 @@ import (
 	"rotunda/control/auth/token"
 	"rotunda/control/budget"
 	"rotunda/control/eventlog"
+	"rotunda/control/logstate"
 )
 
 // transferRow is the value of the row transfer/<bucket>/<user>. It describes the guest's latest transfer token.
@@ -40,7 +41,7 @@ func (s *Store) SetTransfer(ctx context.Context, c token.Claims) error {
 	if err != nil {
 		return fmt.Errorf("encode a transfer row: %w", err)
 	}
-	return s.retryRows(ctx, func(ctx context.Context) error {
+	return logstate.RetryRows(ctx, s.timeout(2*writeMax), func(ctx context.Context) error {
 		rows, err := s.table.Get(ctx, transferRowKey(c.User))
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrUnavailable, err)

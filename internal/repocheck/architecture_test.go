@@ -58,7 +58,7 @@ var homes = map[string][]string{
 	"golang.org/x/net/ipv4":                   {"cascade/link"},
 	"golang.org/x/oauth2":                     {"control/auth/oidc"},
 	"golang.org/x/sync/errgroup":              {"*"},
-	"golang.org/x/sync/singleflight":          {"control/people", "node/feature/recording", "node/feature/recording/store", "node/webserver/webapp"},
+	"golang.org/x/sync/singleflight":          {"control/report", "node/feature/recording", "node/feature/recording/store", "node/webserver/webapp"},
 	"golang.org/x/sys/unix":                   {"cascade/link", "internal/hugepage", "internal/localsocket", "node/internal/timer", "node/media"},
 	"golang.org/x/text/encoding/":             {"internal/textfile", "node/feature/captions"},
 	"golang.org/x/text/transform":             {"internal/textfile", "node/feature/captions"},

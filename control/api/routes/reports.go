@@ -8,6 +8,7 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/people"
+	"rotunda/control/report"
 )
 
 type (
@@ -50,7 +51,7 @@ func (a *routes) registerReports() {
 	}, func(ctx context.Context, _ *struct{}) (*api.BodyOf[reportsBody], error) {
 		who := api.ClaimsOf(ctx).User
 		out := &api.BodyOf[reportsBody]{Body: reportsBody{Reports: []api.Report{}}}
-		list, err := a.cfg.People.ReportsBy(ctx, who)
+		list, err := a.cfg.People.Reports.By(ctx, who)
 		if err != nil {
 			return nil, err
 		}
@@ -73,7 +74,7 @@ func (a *routes) report(ctx context.Context, in *roomReportCall) (*api.BodyOf[ap
 	if err != nil {
 		return nil, err
 	}
-	return a.FileSpeechReport(ctx, s, people.Report{User: in.Body.User, Reason: in.Body.Reason, Note: in.Body.Note, Danger: in.Body.Danger}, in.Pass)
+	return a.FileSpeechReport(ctx, s, report.Report{User: in.Body.User, Reason: in.Body.Reason, Note: in.Body.Note, Danger: in.Body.Danger}, in.Pass)
 }
 
 func (a *routes) reportHost(ctx context.Context, in *hostReportCall) (*api.BodyOf[api.Report], error) {
@@ -81,7 +82,7 @@ func (a *routes) reportHost(ctx context.Context, in *hostReportCall) (*api.BodyO
 	if !ok {
 		return nil, fmt.Errorf("host: %w", people.ErrUnknown)
 	}
-	r := in.Body.Report(people.HostPage)
+	r := in.Body.Report(report.HostPage)
 	r.User, r.Name, r.Host, r.HostName = h.Person.User, h.Person.Name, h.Person.User, h.Person.Name
 	return a.FileNotice(ctx, nil, r)
 }

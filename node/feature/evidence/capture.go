@@ -13,7 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/avatar"
-	"rotunda/control/people"
+	"rotunda/control/report"
 	"rotunda/control/room"
 	"rotunda/internal/wait"
 )
@@ -42,7 +42,7 @@ type order struct {
 }
 
 // keep has two nodes store the evidence of a new report. state is nil if the report has no room. The report stands even if that fails.
-func (s *service) keep(ctx context.Context, state *room.State, r people.Report, audible bool) {
+func (s *service) keep(ctx context.Context, state *room.State, r report.Report, audible bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*peerTimeout)
 	defer cancel()
 	o := order{User: cmp.Or(r.User, r.Owner, r.Host), Name: cmp.Or(r.Name, r.OwnerName), Seq: r.Seq, WholeRoom: r.User == "", By: r.By, Danger: r.Urgent()}
@@ -54,7 +54,7 @@ func (s *service) keep(ctx context.Context, state *room.State, r people.Report, 
 			o.Avatar = avatar.Hash(path.Base(*p.Avatar))
 		}
 	}
-	q := query{Room: r.Room, Report: s.host.People.QueuedID(ctx, r), Keep: &o}
+	q := query{Room: r.Room, Report: s.host.People.Reports.QueuedID(ctx, r), Keep: &o}
 	key, slots := fmt.Sprint(q.Report, o.Moderator, o.Audio), s.captures
 	if o.Danger && o.Audio { // other users' reports must not displace it
 		key, slots = key+string(o.By), s.urgent

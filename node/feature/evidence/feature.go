@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"rotunda/control/api"
-	"rotunda/control/people"
+	"rotunda/control/report"
 	"rotunda/internal/jobstatus"
 	"rotunda/internal/peercall"
 	"rotunda/internal/wait"
@@ -123,11 +123,11 @@ func (s *service) expire(ctx context.Context) error {
 		return nil
 	}
 	now := s.host.Expiry.Now()
-	reports, err := s.host.People.Reports(ctx)
+	reports, err := s.host.People.Reports.All(ctx)
 	if err != nil {
 		return err
 	}
-	byID := map[string]*people.Report{}
+	byID := map[string]*report.Report{}
 	for _, r := range reports {
 		byID[r.ID] = r
 	}

@@ -15,7 +15,7 @@ import (
 	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/audit"
-	"rotunda/control/people"
+	"rotunda/control/report"
 	"rotunda/control/room"
 )
 
@@ -91,16 +91,16 @@ func (s *service) register(r *api.Router) {
 }
 
 // find sends a query about a report to the nodes that may have its evidence. If they have some, it records the access.
-func (s *service) find(ctx context.Context, q query) (r people.Report, found []response, err error) {
-	reports, err := s.host.People.Reports(ctx)
-	i := slices.IndexFunc(reports, func(r *people.Report) bool { return r.ID == q.Report && !r.Expires().Before(s.host.Expiry.Now()) })
+func (s *service) find(ctx context.Context, q query) (r report.Report, found []response, err error) {
+	reports, err := s.host.People.Reports.All(ctx)
+	i := slices.IndexFunc(reports, func(r *report.Report) bool { return r.ID == q.Report && !r.Expires().Before(s.host.Expiry.Now()) })
 	switch {
 	case i >= 0:
 		r, q.Room, q.Answered = *reports[i], reports[i].Room, !reports[i].Open()
 	case err != nil:
 		return r, nil, err
 	default:
-		return r, nil, fmt.Errorf("report: %w", people.ErrUnknown)
+		return r, nil, fmt.Errorf("report: %w", report.ErrUnknown)
 	}
 	var fence rotunda.Fence
 	if r.Room.Fenced() {
@@ -119,7 +119,7 @@ func (s *service) find(ctx context.Context, q query) (r people.Report, found []r
 	case down || missing:
 		return r, nil, errUnreachable
 	}
-	return r, nil, fmt.Errorf("evidence: %w", people.ErrUnknown)
+	return r, nil, fmt.Errorf("evidence: %w", report.ErrUnknown)
 }
 
 func (s *service) readEvidence(ctx context.Context, in *reportCall) (*api.BodyOf[evidence], error) {

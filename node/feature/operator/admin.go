@@ -12,6 +12,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/budget"
 	"rotunda/control/people"
+	"rotunda/control/report"
 	"rotunda/control/room"
 	"rotunda/internal/problem"
 	"rotunda/node/ops/admin"
@@ -81,9 +82,9 @@ type missingError string
 func (e missingError) Error() string { return string(e) }
 func (missingError) Unwrap() error   { return people.ErrUnknown }
 
-// describeMissing replaces the message of [people.ErrUnknown] with text. It returns other errors unchanged.
+// describeMissing replaces the message of [people.ErrUnknown] or [report.ErrUnknown] with text. It returns other errors unchanged.
 func describeMissing(err error, text string) error {
-	if errors.Is(err, people.ErrUnknown) {
+	if errors.Is(err, people.ErrUnknown) || errors.Is(err, report.ErrUnknown) {
 		return missingError(text)
 	}
 	return err
@@ -95,7 +96,7 @@ func (a *routes) adminHandlers() []admin.Handler {
 			return a.collector.problems(r.Context())
 		}),
 		AdminReports.Handle(func(r *http.Request, q ReportsQuery) ([]QueuedReport, error) {
-			all, err := a.cfg.People.Reports(r.Context())
+			all, err := a.cfg.People.Reports.All(r.Context())
 			return a.queued(r.Context(), all, withState(all, q.State != "answered")), err
 		}),
 		AdminAnswer.Handle(func(r *http.Request, in AnswerRequest) (QueuedReport, error) {

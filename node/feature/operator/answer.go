@@ -10,7 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/audit"
-	"rotunda/control/people"
+	"rotunda/control/report"
 	"rotunda/control/room"
 )
 
@@ -43,8 +43,8 @@ func (a *routes) answer(ctx context.Context, id string, b ackBody) (QueuedReport
 	if err != nil && b.Expect != "" && b.Expect != "open" {
 		return QueuedReport{}, fmt.Errorf("expect: %w: must be open or the closedAt of an answer", room.ErrInvalid)
 	}
-	var before people.Report
-	r, err := a.cfg.People.Answer(ctx, api.ClaimsOf(ctx).User, id, b.Answer, func(stored people.Report) error {
+	var before report.Report
+	r, err := a.cfg.People.Reports.Answer(ctx, api.ClaimsOf(ctx).User, id, b.Answer, func(stored report.Report) error {
 		if before = stored; b.Expect != "" && !stored.Open() && !stored.Closed.Equal(expected) {
 			return room.ErrConflict
 		}
@@ -56,8 +56,8 @@ func (a *routes) answer(ctx context.Context, id string, b ackBody) (QueuedReport
 	if err := a.Audited(ctx, audit.Entry{Action: "answerReport", Target: id, Room: r.Room, User: r.User, UserName: r.Name, Detail: b.Answer}, err); err != nil {
 		return QueuedReport{}, err
 	}
-	all, _ := a.cfg.People.Reports(ctx) // the context is optional
-	out := a.queued(ctx, all, []*people.Report{&r})[0]
+	all, _ := a.cfg.People.Reports.All(ctx) // the context is optional
+	out := a.queued(ctx, all, []*report.Report{&r})[0]
 	if !before.Open() {
 		out.Replaced = &ReplacedAnswer{Answer: before.Answer, By: before.AnsweredBy, ByName: a.nameOf(ctx, before.AnsweredBy)}
 	}

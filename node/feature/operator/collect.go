@@ -230,8 +230,8 @@ func (c *collector) overview(ctx context.Context) (overview.MeshOverview, error)
 	slices.SortFunc(m.Nodes, func(a, b overview.NodeOverview) int {
 		return cmp.Or(cmp.Compare(a.Region, b.Region), cmp.Compare(a.ID, b.ID))
 	})
-	backlog := overview.Backlog{Danger: c.host.People.UrgentReports()}
-	m.Reports, backlog.OldestReport = c.host.People.Waiting()
+	backlog := overview.Backlog{Danger: c.host.People.Reports.Urgent()}
+	m.Reports, backlog.OldestReport = c.host.People.Reports.Waiting()
 	for _, p := range c.host.Features.Health() {
 		backlog.Features = append(backlog.Features, overview.MeshProblem{Severity: overview.Warning, Kind: p.Kind, Text: p.Text})
 	}

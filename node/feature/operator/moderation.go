@@ -16,6 +16,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/audit"
 	"rotunda/control/people"
+	"rotunda/control/report"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
 )
@@ -154,17 +155,17 @@ func (a *routes) register() {
 }
 
 // withState returns the open or the answered reports.
-func withState(all []*people.Report, open bool) []*people.Report {
-	return slices.DeleteFunc(slices.Clone(all), func(r *people.Report) bool { return r.Closed.IsZero() != open })
+func withState(all []*report.Report, open bool) []*report.Report {
+	return slices.DeleteFunc(slices.Clone(all), func(r *report.Report) bool { return r.Closed.IsZero() != open })
 }
 
 // queued adds names and context to some of all reports.
-func (a *routes) queued(ctx context.Context, all, reports []*people.Report) []QueuedReport {
+func (a *routes) queued(ctx context.Context, all, reports []*report.Report) []QueuedReport {
 	type subject struct {
 		user rotunda.UserID
 		room rotunda.RoomID
 	}
-	subjectOf := func(r *people.Report) subject {
+	subjectOf := func(r *report.Report) subject {
 		if r.User != "" {
 			return subject{user: r.User}
 		}
@@ -183,7 +184,7 @@ func (a *routes) queued(ctx context.Context, all, reports []*people.Report) []Qu
 	names, out := a.names(ctx, all, users...), []QueuedReport{}
 	for _, shared := range reports {
 		r := *shared
-		merged := a.cfg.People.MergedCount(ctx, r)
+		merged := a.cfg.People.Reports.MergedCount(ctx, r)
 		s, _ := a.cfg.Control.Directory.Find(ctx, r.Room)
 		if s.State != "" && a.cfg.Control.EndPending(r.Room) {
 			s.State = room.Ended
@@ -191,10 +192,10 @@ func (a *routes) queued(ctx context.Context, all, reports []*people.Report) []Qu
 		nameOf := func(u rotunda.UserID, stored string) string { return cmp.Or(stored, nameInSummary(s, u), names[u]) }
 		fence, _ := a.cfg.Control.Fence(r.Room)
 		r.Anonymous = false                                          // operators see every author
-		if strings.HasPrefix(string(r.By), people.TokenlessPrefix) { // the rest is derived from their address
+		if strings.HasPrefix(string(r.By), report.TokenlessPrefix) { // the rest is derived from their address
 			r.By = "anonymous"
 		}
-		if r.Owner == "" && r.Subject == people.Replay && s.RecordingOwner != r.Host { // releases up to 0.9.0 did not store the owner
+		if r.Owner == "" && r.Subject == report.Replay && s.RecordingOwner != r.Host { // releases up to 0.9.0 did not store the owner
 			r.Owner = s.RecordingOwner
 		}
 		out = append(out, QueuedReport{
@@ -222,7 +223,7 @@ func nameInSummary(s control.Summary, u rotunda.UserID) string {
 }
 
 func (a *routes) listReports(ctx context.Context, in *queueCall) (*api.PageOf[queueBody], error) {
-	all, err := a.cfg.People.Reports(ctx)
+	all, err := a.cfg.People.Reports.All(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -232,19 +233,19 @@ func (a *routes) listReports(ctx context.Context, in *queueCall) (*api.PageOf[qu
 		slices.Reverse(list)
 		sign, query["order"] = -1, in.Order
 	}
-	place := func(r *people.Report) api.Place {
+	place := func(r *report.Report) api.Place {
 		if r.Open() && r.Urgent() {
 			return api.Place{Rank: sign*int64(r.Order) + math.MinInt64/2, ID: r.ID}
 		}
 		return api.Place{Rank: sign * int64(r.Order), ID: r.ID}
 	}
-	slices.SortStableFunc(list, func(x, y *people.Report) int { return cmp.Compare(place(x).Rank, place(y).Rank) })
+	slices.SortStableFunc(list, func(x, y *report.Report) int { return cmp.Compare(place(x).Rank, place(y).Rank) })
 	some, next, err := api.Page(list, place, in.Cursor, in.Limit)
 	if err != nil {
 		return nil, err
 	}
 	out := &api.PageOf[queueBody]{Body: queueBody{Reports: a.queued(ctx, all, some), Total: len(list), NextCursor: next}}
-	if open, since := a.cfg.People.Waiting(); open > 0 {
+	if open, since := a.cfg.People.Reports.Waiting(); open > 0 {
 		out.Body.Oldest = max(0, a.cfg.Now().Sub(since).Seconds())
 	}
 	out.Link = api.NextLink("/v1/operator/reports", query, in.Limit, next)
@@ -267,7 +268,7 @@ func (a *routes) bansOf(ctx context.Context, bans []people.BannedUser) []Ban {
 	for _, b := range bans {
 		users = append(users, b.User, b.By)
 	}
-	reports, _ := a.cfg.People.Reports(ctx)
+	reports, _ := a.cfg.People.Reports.All(ctx)
 	names, out := a.names(ctx, reports, users...), []Ban{}
 	for _, b := range bans {
 		out = append(out, Ban{User: b.User, Name: names[b.User], At: b.At, By: b.By, ByName: names[b.By], Reason: b.Reason})

@@ -8,12 +8,12 @@ import (
 
 	"rotunda"
 	"rotunda/control/lobby"
-	"rotunda/control/people"
+	"rotunda/control/report"
 	"rotunda/control/room"
 )
 
 // names returns the display names of users, as far as this node knows them. Guests have no stored profile, so it also uses those of eachName.
-func (a *routes) names(ctx context.Context, reports []*people.Report, users ...rotunda.UserID) map[rotunda.UserID]string {
+func (a *routes) names(ctx context.Context, reports []*report.Report, users ...rotunda.UserID) map[rotunda.UserID]string {
 	_ = a.cfg.People.Load(ctx, users...) // names are optional, so an outage is not an error
 	names, missing := map[rotunda.UserID]string{}, map[rotunda.UserID]bool{}
 	for _, u := range users {
@@ -40,13 +40,13 @@ func (a *routes) names(ctx context.Context, reports []*people.Report, users ...r
 
 // nameOf returns a user's name, or "" if it is unknown.
 func (a *routes) nameOf(ctx context.Context, u rotunda.UserID) string {
-	reports, _ := a.cfg.People.Reports(ctx)
+	reports, _ := a.cfg.People.Reports.All(ctx)
 	return a.names(ctx, reports, u)[u]
 }
 
 // eachName yields the names in the audit log, in reports and in rooms, unless those are restricted to regions. A user's first name is the best.
 // The loop must not block.
-func (a *routes) eachName(reports []*people.Report, rooms []*lobby.Entry) iter.Seq2[rotunda.UserID, string] {
+func (a *routes) eachName(reports []*report.Report, rooms []*lobby.Entry) iter.Seq2[rotunda.UserID, string] {
 	return func(yield func(rotunda.UserID, string) bool) {
 		next := func(u rotunda.UserID, name string) bool { return name == "" || u == "" || yield(u, name) }
 		if a.cfg.Audit != nil {

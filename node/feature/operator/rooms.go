@@ -214,7 +214,7 @@ func (a *routes) otherRoom(ctx context.Context, id rotunda.RoomID) *otherRoom {
 
 // liveRooms returns the live rooms whose ID, title or host's name contains a text.
 func (a *routes) liveRooms(ctx context.Context, search string) []*liveRoom {
-	reports, key := a.cfg.People.OpenReports(), sanitize.SearchKey(search)
+	reports, key := a.cfg.People.Reports.OpenByRoom(), sanitize.SearchKey(search)
 	live, listeners := a.cfg.Control.LiveRooms(), a.ListenerCounts()
 	all := make([]*liveRoom, 0, len(live))
 	for _, s := range live {

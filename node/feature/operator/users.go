@@ -126,7 +126,7 @@ func (a *routes) findUsers(ctx context.Context, text string) usersBody {
 		}
 	}
 	err := calls.Wait()
-	reports, _ := a.cfg.People.Reports(ctx)
+	reports, _ := a.cfg.People.Reports.All(ctx)
 	seen := map[rotunda.UserID]string{}
 	for u, name := range a.eachName(reports, rooms.Entries()) {
 		seen[u] = cmp.Or(seen[u], name)

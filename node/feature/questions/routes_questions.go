@@ -12,7 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
-	"rotunda/control/people"
+	"rotunda/control/report"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
 	"rotunda/internal/etag"
@@ -290,7 +290,7 @@ func (a *routes) report(ctx context.Context, in *reportCall) (*api.BodyOf[api.Re
 	if err != nil {
 		return nil, fmt.Errorf("note: %w: %w", room.ErrInvalid, err)
 	}
-	report, quote := people.Report{User: q.User, Anonymous: true, Reason: in.Body.Reason}, "Question "+string(q.ID)
+	report, quote := report.Report{User: q.User, Anonymous: true, Reason: in.Body.Reason}, "Question "+string(q.ID)
 	if !c.state.ID.Fenced() {
 		report.Name, quote = q.Name, quote+": "+q.Text
 	}

@@ -5,7 +5,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
-	"rotunda/control/people"
+	"rotunda/control/report"
 )
 
 func (a *routes) registerReports() {
@@ -18,6 +18,6 @@ func (a *routes) registerReports() {
 		if err != nil {
 			return nil, err
 		}
-		return a.FileNotice(ctx, s, in.Body.Report(people.Replay))
+		return a.FileNotice(ctx, s, in.Body.Report(report.Replay))
 	})
 }

@@ -1,4 +1,4 @@
-package people
+package report
 
 import (
 	"fmt"
@@ -13,8 +13,8 @@ import (
 // A node's list follows another node's changes. It reads only the changed reports while the journal reaches back far enough.
 func TestReportListReadsOnlyChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cfg, ctx := Config{Log: new(eventlog.Memory)}, t.Context()
-		writer, reader := runStore(t, cfg), runStore(t, cfg)
+		table, ctx := new(eventlog.MemoryTable), t.Context()
+		writer, reader := runStore(t, table), runStore(t, table)
 		synctest.Wait() // a watch that starts discards the list
 		var want []Report
 		var before []*Report
@@ -23,14 +23,17 @@ func TestReportListReadsOnlyChanges(t *testing.T) {
 			reread  bool
 		}{{3, true}, {1, false}, {5, false}, {60, true}, {0, false}} {
 			for range step.reports {
-				r, err := writer.Report(ctx, Report{By: rotunda.UserID(fmt.Sprint("u", len(want))), Room: "r1", Reason: fmt.Sprint("Spam ", len(want))})
+				r, err := writer.File(ctx, Report{By: rotunda.UserID(fmt.Sprint("u", len(want))), Room: "r1", Reason: fmt.Sprint("Spam ", len(want))})
 				mustSucceed(t, err)
 				want = append(want, r)
 			}
 			var err error
 			want[1], err = writer.Answer(ctx, "olga", want[1].ID, fmt.Sprint("Answer ", step.reports), nil)
 			mustSucceed(t, err)
-			got, err := reader.Reports(ctx)
+			if before == nil && reader.list.reports != nil {
+				t.Error("a node holds reports before its first list")
+			}
+			got, err := reader.All(ctx)
 			if err != nil || !slices.EqualFunc(got, want, func(a *Report, b Report) bool { return *a == b }) {
 				t.Fatalf("after %d more reports, the list of %d differs from what was written: %v", step.reports, len(got), err)
 			}
@@ -38,25 +41,6 @@ func TestReportListReadsOnlyChanges(t *testing.T) {
 				t.Errorf("after %d more reports, an unchanged one was read again: %t, want %t", step.reports, reread, step.reread)
 			}
 			before = got
-		}
-	})
-}
-
-func TestBansArePaged(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := runStore(t, Config{Log: new(eventlog.Memory)})
-		var want, got []rotunda.UserID
-		for i := range 50 {
-			want = append(want, rotunda.UserID(fmt.Sprint("u", 10+i)))
-			mustSucceed(t, s.Ban(t.Context(), "olga", want[i], ""))
-		}
-		for page := s.Bans("", 7); len(page) > 0; page = s.Bans(got[len(got)-1], 7) {
-			for _, b := range page {
-				got = append(got, b.User)
-			}
-		}
-		if !slices.Equal(got, want) {
-			t.Errorf("the pages have %v, want %v", got, want)
 		}
 	})
 }

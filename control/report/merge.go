@@ -1,4 +1,4 @@
-package people
+package report
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"rotunda"
 	"rotunda/control/budget"
 	"rotunda/control/eventlog"
+	"rotunda/control/logstate"
 )
 
 // A report with the same subject, room text, reason and note as an open one is merged into it. The operator answers once, and each reporter
@@ -86,7 +87,7 @@ func (s *Store) storeOrMerge(ctx context.Context, r Report) error {
 	}
 	keys := mergedKeys(first.ID, r.By)
 	update := eventlog.Update{Put: []eventlog.Row{{Key: keys[0]}, {Key: keys[1], Value: value}}}
-	if err = s.table.Update(ctx, update); err == nil {
+	if err = s.cfg.Table.Update(ctx, update); err == nil {
 		budget.Stored(ctx, budget.RowBytes(update))
 	}
 	return err
@@ -95,7 +96,7 @@ func (s *Store) storeOrMerge(ctx context.Context, r Report) error {
 // firstReport returns the open report that equals r, and marks it as merged. If there is none, it stores and returns r.
 func (s *Store) firstReport(ctx context.Context, r Report) (Report, error) {
 	var full error
-	s.stream.View(func(st *State) { full = s.admitReport(st, r.By) })
+	s.cfg.Stream.View(func(inStream map[string]Report) { full = s.admitReport(inStream, r.By) })
 	row, found, err := s.findEqual(ctx, r)
 	switch {
 	case err != nil:
@@ -115,8 +116,8 @@ func (s *Store) firstReport(ctx context.Context, r Report) (Report, error) {
 // findEqual returns the open report with the content of r. If r itself is one, it returns that.
 func (s *Store) findEqual(ctx context.Context, r Report) (equal reportRow, found bool, err error) {
 	var keys []string
-	s.stream.View(func(st *State) {
-		s.reports.eachOpen(st, func(o openReport) {
+	s.cfg.Stream.View(func(inStream map[string]Report) {
+		s.open.eachOpen(inStream, func(o openReport) {
 			if o.room == r.Room && strings.HasPrefix(o.id, r.ID[:idPrefixLen]) && len(keys) < eventlog.RowsMax {
 				keys = append(keys, Report{By: o.by, ID: o.id}.key())
 			}
@@ -144,7 +145,7 @@ func (s *Store) getReports(ctx context.Context, keys []string) ([]reportRow, err
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	rows, err := s.table.Get(ctx, keys...)
+	rows, err := s.cfg.Table.Get(ctx, keys...)
 	reports := make([]reportRow, len(rows))
 	for i, row := range rows {
 		if json.Unmarshal(row.Value, &reports[i].Report) == nil {
@@ -154,11 +155,11 @@ func (s *Store) getReports(ctx context.Context, keys []string) ([]reportRow, err
 	return reports, err
 }
 
-// mergedReportsBy returns the reports of a user that were merged into others. The error wraps ErrUnavailable.
+// mergedReportsBy returns the reports of a user that were merged into others. The error wraps logstate.ErrUnavailable.
 func (s *Store) mergedReportsBy(ctx context.Context, u rotunda.UserID) (all []reportRow, err error) {
-	ctx, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout(writeMax))
 	defer cancel()
-	err = eventlog.ScanAll(ctx, s.table, mergedByPrefix+string(u)+"/", eventlog.RowsMax, func(rows []eventlog.Row) error {
+	err = eventlog.ScanAll(ctx, s.cfg.Table, mergedByPrefix+string(u)+"/", eventlog.RowsMax, func(rows []eventlog.Row) error {
 		var own []mergedReport
 		var keys []string
 		for _, row := range rows {
@@ -176,7 +177,7 @@ func (s *Store) mergedReportsBy(ctx context.Context, u rotunda.UserID) (all []re
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("read reports: %w: %w", ErrUnavailable, err)
+		return nil, fmt.Errorf("read reports: %w: %w", logstate.ErrUnavailable, err)
 	}
 	return all, nil
 }
@@ -186,9 +187,9 @@ func (s *Store) MergedCount(ctx context.Context, r Report) (n int) {
 	if !r.Merged || !s.cfg.Available() {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout(writeMax))
 	defer cancel()
-	_ = eventlog.ScanAll(ctx, s.table, mergedPrefix+r.ID+"/", eventlog.ScanMax, func(rows []eventlog.Row) error {
+	_ = eventlog.ScanAll(ctx, s.cfg.Table, mergedPrefix+r.ID+"/", eventlog.ScanMax, func(rows []eventlog.Row) error {
 		if n += len(rows); n >= mergedCountMax {
 			return ErrFull
 		}
@@ -200,11 +201,11 @@ func (s *Store) MergedCount(ctx context.Context, r Report) (n int) {
 // deleteMerged deletes the reports that were merged into one. It does not rely on Report.Merged, which release 0.4.0 drops when it answers.
 func (s *Store) deleteMerged(ctx context.Context, first string) error {
 	prefix := mergedPrefix + first + "/"
-	return eventlog.ScanAll(ctx, s.table, prefix, eventlog.RowsMax/2, func(rows []eventlog.Row) error {
+	return eventlog.ScanAll(ctx, s.cfg.Table, prefix, eventlog.RowsMax/2, func(rows []eventlog.Row) error {
 		var update eventlog.Update
 		for _, row := range rows {
 			update.Delete = append(update.Delete, mergedKeys(first, rotunda.UserID(row.Key[len(prefix):]))...)
 		}
-		return s.table.Update(ctx, update)
+		return s.cfg.Table.Update(ctx, update)
 	})
 }

@@ -1,4 +1,4 @@
-package people
+package report
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rotunda/control/eventlog"
+	"rotunda/control/logstate"
 )
 
 // A node on which an operator lists the reports keeps them all, and reads only those that have changed since. It finds them in the journal, which
@@ -47,18 +48,18 @@ func changedSince(journal eventlog.Row, version int64) (keys []string, ok bool) 
 // deletion always empties it, so that it keeps nothing of a deleted report.
 func (s *Store) updateWithJournal(ctx context.Context, update eventlog.Update, changes []reportChange) error {
 	if len(changes) != 1 || changes[0].next == nil {
-		return s.table.Update(ctx, update)
+		return s.cfg.Table.Update(ctx, update)
 	}
-	journal, err := s.table.Get(ctx, reportsVersionKey)
+	journal, err := s.cfg.Table.Get(ctx, reportsVersionKey)
 	if err != nil {
 		return err
 	}
 	extending := eventlog.Update{If: append(journal, update.If...), Put: slices.Clone(update.Put), Delete: update.Delete}
 	extending.Put[0].Value = extendJournal(journal[0], []string{changes[0].next.key()})
-	if err := s.table.Update(ctx, extending); !errors.Is(err, eventlog.ErrConflict) {
+	if err := s.cfg.Table.Update(ctx, extending); !errors.Is(err, eventlog.ErrConflict) {
 		return err
 	}
-	return s.table.Update(ctx, update)
+	return s.cfg.Table.Update(ctx, update)
 }
 
 // reportList holds the reports of the table as they were read last. It is safe for concurrent use.
@@ -88,10 +89,12 @@ func (l *reportList) distrust() {
 	l.version = -1
 }
 
-func (l *reportList) expire(now time.Time) {
+// ExpireCache frees the list of all reports if it has not been used recently.
+func (s *Store) ExpireCache() {
+	l := &s.list
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if now.Sub(l.usedAt) > reportsTTL {
+	if s.cfg.Now().Sub(l.usedAt) > reportsTTL {
 		l.reports, l.version = nil, -1
 	}
 }
@@ -100,30 +103,30 @@ func reportOrder(a, b *Report) int {
 	return cmp.Or(cmp.Compare(a.Order, b.Order), cmp.Compare(a.ID, b.ID))
 }
 
-// tableReports returns every report of the table, oldest first. The caller must not modify them. The error wraps ErrUnavailable.
+// tableReports returns every report of the table, oldest first. The caller must not modify them. The error wraps logstate.ErrUnavailable.
 func (s *Store) tableReports(ctx context.Context) ([]*Report, error) {
 	if !s.cfg.Available() {
-		return nil, ErrUnavailable
+		return nil, logstate.ErrUnavailable
 	}
-	read, cancel := context.WithTimeout(ctx, s.timeout(2*writeMax))
+	read, cancel := context.WithTimeout(ctx, s.cfg.Timeout(2*writeMax))
 	defer cancel()
-	reports, version := s.reportList.get()
-	journal, err := s.table.Get(read, reportsVersionKey)
+	reports, version := s.list.get()
+	journal, err := s.cfg.Table.Get(read, reportsVersionKey)
 	if err != nil {
-		return nil, fmt.Errorf("read reports: %w: %w", ErrUnavailable, err)
+		return nil, fmt.Errorf("read reports: %w: %w", logstate.ErrUnavailable, err)
 	}
 	var rows []reportRow
 	if keys, ok := changedSince(journal[0], version); !ok {
 		reports = nil
 		rows, err = s.scanReports(ctx, reportPrefix)
 	} else if rows, err = s.getReports(read, keys); err != nil {
-		err = fmt.Errorf("read reports: %w: %w", ErrUnavailable, err)
+		err = fmt.Errorf("read reports: %w: %w", logstate.ErrUnavailable, err)
 	}
 	if err != nil {
 		return nil, err
 	}
 	reports = withRows(reports, rows)
-	s.reportList.set(reports, journal[0].Version, s.cfg.Now())
+	s.list.set(reports, journal[0].Version, s.cfg.Now())
 	return reports, nil
 }
 

@@ -1,4 +1,4 @@
-package people
+package report
 
 import (
 	"context"
@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/budget"
 	"rotunda/control/eventlog"
+	"rotunda/control/logstate"
 )
 
 // The table has these rows for reports:
@@ -23,8 +25,8 @@ import (
 // Every node watches the rows below user/, and so knows the number of open reports without their content.
 const (
 	reportPrefix      = "report/"
-	openPrefix        = userPrefix + "open/"
-	reportsVersionKey = userPrefix + "reports"
+	openPrefix        = "user/open/"
+	reportsVersionKey = "user/reports"
 
 	// reportsPerUpdate reports fit into one update, with two rows each and the version.
 	reportsPerUpdate = (eventlog.RowsMax - 1) / 2
@@ -55,7 +57,8 @@ type openReport struct {
 }
 
 func newOpenReport(id string, by rotunda.UserID, room rotunda.RoomID, at time.Time) openReport {
-	return openReport{id, by, room, at, isGuest(by), strings.HasPrefix(string(by), TokenlessPrefix), strings.HasPrefix(id, dangerMark)}
+	guest := strings.HasPrefix(string(by), token.GuestPrefix)
+	return openReport{id, by, room, at, guest, strings.HasPrefix(string(by), TokenlessPrefix), strings.HasPrefix(id, dangerMark)}
 }
 
 // reportCache holds the open reports of the table. It is safe for concurrent use.
@@ -90,8 +93,8 @@ func (c *reportCache) note(reset bool, changes ...eventlog.RowChange) {
 }
 
 // eachOpen calls visit with the open reports of both the stream and the table.
-func (c *reportCache) eachOpen(st *State, visit func(openReport)) {
-	for _, r := range st.Reports {
+func (c *reportCache) eachOpen(inStream map[string]Report, visit func(openReport)) {
+	for _, r := range inStream {
 		if r.Open() {
 			visit(newOpenReport(r.ID, r.By, r.Room, r.At))
 		}
@@ -99,7 +102,7 @@ func (c *reportCache) eachOpen(st *State, visit func(openReport)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, r := range c.open {
-		if _, inStream := st.Reports[r.id]; !inStream {
+		if _, overridden := inStream[r.id]; !overridden {
 			visit(r)
 		}
 	}
@@ -110,8 +113,8 @@ type openCount struct {
 	oldest                       time.Time
 }
 
-func (c *reportCache) count(st *State) (n openCount) {
-	c.eachOpen(st, func(r openReport) {
+func (c *reportCache) count(inStream map[string]Report) (n openCount) {
+	c.eachOpen(inStream, func(r openReport) {
 		if n.all++; n.all == 1 || r.at.Before(n.oldest) {
 			n.oldest = r.at
 		}
@@ -141,17 +144,17 @@ func (c *reportCache) openAmong(reports []*Report) bool {
 	return found == len(c.open)
 }
 
-// scanReports reads the reports whose keys have a prefix. The error wraps ErrUnavailable.
+// scanReports reads the reports whose keys have a prefix. The error wraps logstate.ErrUnavailable.
 func (s *Store) scanReports(ctx context.Context, prefix string) (all []reportRow, err error) {
 	if !s.cfg.Available() {
-		return nil, ErrUnavailable
+		return nil, logstate.ErrUnavailable
 	}
 	for after := ""; ; {
-		read, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
-		rows, err := s.table.Scan(read, prefix, after, reportsPerScan)
+		read, cancel := context.WithTimeout(ctx, s.cfg.Timeout(writeMax))
+		rows, err := s.cfg.Table.Scan(read, prefix, after, reportsPerScan)
 		cancel()
 		if err != nil {
-			return nil, fmt.Errorf("read reports: %w: %w", ErrUnavailable, err)
+			return nil, fmt.Errorf("read reports: %w: %w", logstate.ErrUnavailable, err)
 		}
 		for _, row := range rows {
 			r := reportRow{version: row.Version}
@@ -197,14 +200,27 @@ func (s *Store) writeReports(ctx context.Context, changes ...reportChange) error
 			update.Put = append(update.Put, eventlog.Row{Key: r.openKey()})
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout(writeMax))
 	defer cancel()
 	err := s.updateWithJournal(ctx, update, changes)
 	if err == nil {
 		budget.Stored(ctx, budget.RowBytes(update))
-		s.reports.note(false, opened...)
+		s.open.note(false, opened...)
 	}
 	return err
+}
+
+// RowsChanged receives the results of a watch of the table's rows below user/.
+func (s *Store) RowsChanged(ctx context.Context, changes []eventlog.RowChange) {
+	if changes == nil {
+		s.list.distrust()
+		_ = s.readOpenReports(ctx) // after an outage, the watch starts again
+	}
+	for _, c := range changes {
+		if strings.HasPrefix(c.Key, openPrefix) {
+			s.open.note(false, c)
+		}
+	}
 }
 
 // readOpenReports replaces this node's list of open reports with the table's.
@@ -212,14 +228,14 @@ func (s *Store) readOpenReports(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	var open []eventlog.RowChange
-	err := eventlog.ScanAll(ctx, s.table, openPrefix, eventlog.ScanMax, func(rows []eventlog.Row) error {
+	err := eventlog.ScanAll(ctx, s.cfg.Table, openPrefix, eventlog.ScanMax, func(rows []eventlog.Row) error {
 		for _, row := range rows {
 			open = append(open, eventlog.RowChange{Key: row.Key})
 		}
 		return nil
 	})
 	if err == nil {
-		s.reports.note(true, open...)
+		s.open.note(true, open...)
 	}
 	return err
 }
