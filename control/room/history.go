@@ -20,62 +20,6 @@ type Revision struct {
 	Mode    Mode           `json:"mode" doc:"The new policy preset." example:"qa"`
 }
 
-// editEvent returns the event that changes the details from was to now. It leaves out the long fields that
-// stay the same, because the moderation record keeps every edit.
-func editEvent(was, now Details) Event {
-	e := Event{Type: EventEdited, Details: &now}
-	if now.Description != "" && now.Description == was.Description {
-		e.Unchanged, now.Description = append(e.Unchanged, "description"), ""
-	}
-	if now.Rules != "" && now.Rules == was.Rules {
-		e.Unchanged, now.Rules = append(e.Unchanged, "rules"), ""
-	}
-	if len(now.Tags) > 0 && slices.Equal(now.Tags, was.Tags) {
-		e.Unchanged, now.Tags = append(e.Unchanged, "tags"), nil
-	}
-	if len(now.Askers) > 0 && slices.Equal(now.Askers, was.Askers) {
-		e.Unchanged, now.Askers = append(e.Unchanged, "askers"), nil
-	}
-	return e
-}
-
-// detailsAfter returns the details in e, with the fields that it omits taken from s.
-func (s *State) detailsAfter(e Event) *Details {
-	if e.Details == nil || len(e.Unchanged) == 0 {
-		return e.Details
-	}
-	d := *e.Details
-	for _, field := range e.Unchanged {
-		switch field {
-		case "description":
-			d.Description = s.Details.Description
-		case "rules":
-			d.Rules = s.Details.Rules
-		case "tags":
-			d.Tags = s.Details.Tags
-		case "askers":
-			d.Askers = s.Details.Askers
-		}
-	}
-	return &d
-}
-
-func (s *State) applyEdited(e Event) {
-	if e.Details == nil {
-		return
-	}
-	changed := e.Details.changed(s.Details)
-	if slices.Contains(changed, "rules") {
-		s.RulesVersion++
-	}
-	s.Details = *e.Details
-	s.Details.Policy = s.Details.Policy.filled()
-	from := max(0, len(s.history)+1-HistoryMax)
-	s.history = append(slices.Clone(s.history[from:]), Revision{
-		Seq: e.Seq, At: e.At, By: e.By, Changed: changed, Title: s.Details.Title, Mode: s.Details.Mode,
-	})
-}
-
 // changed names the fields in which d differs from o.
 func (d Details) changed(o Details) []string {
 	out := []string{}

@@ -138,3 +138,11 @@ func (s *State) applyStandby(e Event) {
 	}
 	s.addRecorders()
 }
+
+// follow moves the room's home to the microphone of u, if u is the host. Commands about other users must not move it, because it
+// may just have left the host's node for a reason.
+func (d *draft) follow(u rotunda.UserID) {
+	if p := d.stage[u]; u == d.Host && p.Live && p.Node != d.Home && d.Phase == Live && d.mayBeHome(p.Node) {
+		d.emit(Event{Type: EventHomed, Node: p.Node, Epoch: d.nextEpoch()})
+	}
+}

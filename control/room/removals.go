@@ -2,6 +2,7 @@ package room
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"time"
 
@@ -148,5 +149,103 @@ func (s *State) viewRemoved(v *View, u rotunda.UserID) {
 	}
 	if r := s.removed.find(u); r != nil {
 		v.Removed[u] = r.view(moderates, true)
+	}
+}
+
+// Remove takes User off the stage, out of the queue and ends all their sessions; with Ban they are refused from then on.
+// Everywhere, which only the host may say, bans them from all rooms of the host. A node, which acts for the operator, may
+// remove the host too: the role passes on first, or the room ends.
+type Remove struct {
+	User       rotunda.UserID
+	Called     string // what they are called, where the room does not know
+	Ban        bool
+	Everywhere bool // implies Ban
+	Reason     string
+}
+
+func (Remove) Name() string { return "remove" }
+
+func (c Remove) subject(*State, Actor) rotunda.UserID { return c.User }
+
+func init() {
+	declareRestriction[Remove](restriction{
+		event: EventRemoved, urgent: true,
+		operation: func(Command) string { return "remove" },
+		applies: func(s *State, e Event, out *Event) bool {
+			if e.User == "" || e.User == s.Host || e.User.Valid() != nil {
+				return false
+			}
+			r, removed := s.Removed(e.User)
+			out.Ban = e.Ban && (r.Ban || s.bans() < BansMax)
+			out.Confined = out.Ban && e.Confined
+			if out.Ban && (r.Bar != "" || s.barred(e.User, e.Bar) <= barsMax) {
+				out.Bar = cmp.Or(r.Bar, e.Bar)
+			}
+			known := removed && !r.At.Before(e.At) || r.Ban // removed since, or refused anyway
+			return !known || out.Ban && (!r.Ban || r.Confined && !out.Confined) || out.Bar != r.Bar
+		},
+	})
+}
+
+func (c Remove) decide(d *draft) error {
+	reason, err := text("reason", c.Reason, NoteMax, true)
+	if err != nil {
+		return err
+	}
+	before := d.removed.of(c.User)
+	e := Event{Type: EventRemoved, User: c.User, Name: d.called(c.User, c.Called), Ban: c.Ban || c.Everywhere, Bar: before.Bar, Reason: reason}
+	if c.Everywhere && e.Bar == "" {
+		e.Bar = d.Owner()
+	}
+	extends := e.Ban && (before.Confined && !d.actor.Confined || before.Temporary) && !d.Temporary(d.actor.User) // beyond this room
+	switch {
+	case c.User == "":
+		return fmt.Errorf("user: %w: must not be empty", ErrInvalid)
+	case c.User == d.actor.User, c.User == d.Host && !d.actor.System:
+		return fmt.Errorf("%s: the target cannot be yourself or the host: %w", c.User, ErrConflict)
+	case c.Everywhere && !d.actor.System && d.effective(d.actor) != rotunda.Host:
+		return fmt.Errorf("only the host can ban a user from all of their rooms: %w", ErrForbidden)
+	case before.Ban && e.Bar == before.Bar && !extends:
+		return nil
+	case e.Ban && !before.Ban && d.bans() >= BansMax:
+		return fmt.Errorf("%d people are banned: %w", BansMax, ErrFull)
+	case e.Bar != before.Bar && d.barred(c.User, e.Bar) > barsMax:
+		return fmt.Errorf("%d people are banned from all rooms of the host: %w", len(d.bars()), ErrFull)
+	}
+	if c.User == d.Host {
+		if d.replaceHost(); d.Phase == Ended {
+			return nil
+		}
+	}
+	d.emit(e)
+	if !before.Ban || extends {
+		d.retireLinks(c.User, d.removed.of(c.User))
+	}
+	return nil
+}
+
+func (s *State) applyRemoved(e Event) {
+	if e.User == s.Host {
+		return // no log of ours says so; whatever another one says, the room has a host
+	}
+	network := cmp.Or(e.Network, s.networkOf(e.User))
+	s.assign(e.User, "")
+	s.leave(e)
+	s.queue.drop(e.User)
+	delete(s.invited, e.User)
+	delete(s.exempted, e.User)
+	s.spend(e.User, rotunda.Host)
+	before := s.removed.of(e.User)
+	s.removed.put(e.User, Removal{
+		By: e.By, At: e.At, Ban: e.Ban || before.Ban, Bar: cmp.Or(e.Bar, before.Bar), Reason: e.Reason, Name: e.Name, Network: network,
+		Confined:  e.Confined || before.Confined && !e.Ban,
+		Temporary: s.Temporary(e.By) && e.Ban && !before.Ban,
+		Skeletons: skeletonsOf(e.Name),
+	})
+	for oldest := range s.removed.kicks.all { // bans stay
+		if s.removed.kicks.len() <= removalMax {
+			break
+		}
+		s.removed.drop(oldest.User)
 	}
 }

@@ -80,18 +80,6 @@ func (p *pace) took(d time.Duration) {
 	p.Took = append(slices.Clone(p.Took[from:]), min(max(0, d), answerMax))
 }
 
-// applyAsked puts a person into the queue.
-func (s *State) applyAsked(e Event) {
-	if s.queue.n == 0 {
-		s.pace.Since = e.At
-	}
-	s.asked++
-	s.queue.put(Ask{
-		User: e.User, Name: e.Name, At: e.At, Order: s.asked, Note: e.Note, Bot: e.Bot, NewGuest: e.NewGuest,
-		GuestSince: e.GuestSince, Avatar: e.Avatar, Network: e.Network, Skeletons: skeletonsOf(e.Name),
-	})
-}
-
 // answer takes e.User out of the queue because their request has an answer: a place on stage, or none. Where turns are taken,
 // it is turns that say how quickly the queue moves.
 func (s *State) answer(e Event) {
