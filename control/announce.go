@@ -70,7 +70,7 @@ func (c *Control) Announce(tail eventlog.Tail) {
 
 // announceUrgent announces a room if any of its new events is urgent.
 func (c *Control) announceUrgent(f *follower, events []room.Event) {
-	if slices.ContainsFunc(events, func(e room.Event) bool { return e.Type.Urgent() }) {
+	if slices.ContainsFunc(events, room.Event.Urgent) {
 		c.Announce(f.currentTail())
 	}
 }

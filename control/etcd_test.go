@@ -73,7 +73,7 @@ func TestTwoNodesOverOneStore(t *testing.T) {
 	wg.Go(func() {
 		err := two.Follow(ctx, id, 0, func(c Change) error {
 			first.Do(func() { close(follows) })
-			if c.Event.Type == room.EventApproved && c.State.CanSpeak("bob") && !c.Before.CanSpeak("bob") {
+			if c.Event.Is[room.EventApproved]() && c.State.CanSpeak("bob") && !c.Before.CanSpeak("bob") {
 				return heard
 			}
 			return nil

@@ -34,7 +34,7 @@ func TestCompactedRoomsNeedNoRepair(t *testing.T) {
 	}
 	for _, s := range segments {
 		for _, e := range s.Kept {
-			if !strings.Contains(string(e.Data), string(room.EventErased)) {
+			if !strings.Contains(string(e.Data), "erased") {
 				t.Errorf("after erasure, the log still contains %.200s", e.Data)
 			}
 		}

@@ -21,12 +21,12 @@ func (n *node) collect(id rotunda.RoomID, after uint64) (seen func() string, sto
 	go func() {
 		ended <- n.Follow(ctx, id, after, func(c Change) error {
 			switch {
-			case c.Event.Type == "" && c.Before == nil:
+			case c.Event.Body == nil && c.Before == nil:
 				out = append(out, fmt.Sprintf("state@%d", c.State.Seq))
 			case c.Event.Seq != c.State.Seq || c.Before.Seq+1 != c.State.Seq:
 				out = append(out, fmt.Sprintf("MISMATCH %d %d %d", c.Before.Seq, c.Event.Seq, c.State.Seq))
 			default:
-				out = append(out, fmt.Sprintf("%s@%d", c.Event.Type, c.State.Seq))
+				out = append(out, fmt.Sprintf("%s@%d", c.Event.Type(), c.State.Seq))
 			}
 			return nil
 		})

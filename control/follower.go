@@ -93,7 +93,7 @@ func (f *follower) adopt(entries []eventlog.Entry) error {
 		}
 		f.state, f.peer, changed = change.State, "", true
 		f.recent = append(f.recent[f.old():], change) // readers hold slices but never read past their end
-		if event.Type == room.EventErased {           // do not deliver changes from before an erasure
+		if event.Is[room.EventErased]() {             // do not deliver changes from before an erasure
 			f.recent = []Change{{State: change.State}}
 		}
 	}

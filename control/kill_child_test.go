@@ -246,7 +246,7 @@ func (n *node) say(ctx context.Context, id roomID, who room.Actor, cmd room.Comm
 	}
 	if remove, is := cmd.(room.Remove); is && err == nil {
 		for _, f := range n.offline.of(id) {
-			if f.Events[0].User == remove.User {
+			if f.Events[0].User() == remove.User {
 				a.what, a.id = ackOffline, f.eventID(0)
 			}
 		}

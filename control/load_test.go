@@ -74,8 +74,8 @@ func TestLongRoom(t *testing.T) {
 				if e.Seq <= after {
 					t.Fatalf("event %d after %d", e.Seq, after)
 				}
-				if after = e.Seq; e.Type == room.EventRemoved {
-					seen[e.User] = true
+				if after = e.Seq; e.Is[room.EventRemoved]() {
+					seen[e.User()] = true
 				}
 			}
 		}
@@ -86,7 +86,7 @@ func TestLongRoom(t *testing.T) {
 			events, err := two.LatestRecord(t.Context(), id, 35, user, 2)
 			var users []string
 			for _, e := range events {
-				users = append(users, string(e.User))
+				users = append(users, string(e.User()))
 			}
 			if err != nil || strings.Join(users, " ") != wantUsers {
 				t.Errorf("the latest events of %q up to 35 concern %v, %v; want %q", user, users, err, wantUsers)

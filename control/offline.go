@@ -284,12 +284,12 @@ func settlementEvents(s *room.State, decisions []OfflineDecision) []room.Event {
 	}
 	all := eventsOf(decisions)
 	events := s.Adopt(all)
-	if n := len(events); n > 0 && events[n-1].Type == room.EventEnded {
+	if n := len(events); n > 0 && events[n-1].Is[room.EventEnded]() {
 		return events // the end makes all other decisions obsolete
 	}
 	for _, e := range all {
 		if !s.Adopted(e.ID) && !slices.ContainsFunc(events, func(x room.Event) bool { return x.ID == e.ID }) {
-			events = append(events, room.Event{ID: e.ID, Seq: s.Seq + uint64(len(events)) + 1, At: e.At, Type: room.EventSettled, Fact: true})
+			events = append(events, room.Event{ID: e.ID, Seq: s.Seq + uint64(len(events)) + 1, At: e.At, Fact: true, Body: room.EventSettled{}})
 		}
 	}
 	return events

@@ -38,7 +38,7 @@ func (c *Control) LiveRooms() []*lobby.Entry {
 // endedAt returns the time of a pending offline decision that ends the room.
 func (o *overlays) endedAt(id rotunda.RoomID) (at time.Time, pending bool) {
 	events := eventsOf(o.of(id))
-	i := slices.IndexFunc(events, func(e room.Event) bool { return e.Type == room.EventEnded })
+	i := slices.IndexFunc(events, room.Event.Is[room.EventEnded])
 	if i < 0 {
 		return time.Time{}, false
 	}

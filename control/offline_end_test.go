@@ -39,7 +39,7 @@ func TestOperatorEndsRoomWithoutTheLog(t *testing.T) {
 		back(a, b, c)
 		time.Sleep(time.Minute)
 		events := m.entries(id)[before:]
-		if len(events) != 2 || events[0].Type != room.EventRecordEdited || events[1].Type != room.EventEnded || events[1].Reason != "Spam" {
+		if len(events) != 2 || !events[0].Is[room.EventRecordEdited]() || !events[1].Is[room.EventEnded]() || events[1].View().Reason != "Spam" {
 			t.Fatalf("the log has %+v, want one edit of the recording and one end", events)
 		}
 		for _, n := range []*meshNode{a, b, c} {

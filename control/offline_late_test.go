@@ -133,7 +133,7 @@ func TestFirstReleasesDecisions(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(dir, "77767036643678797167686e3736333966337232.fact"), []byte(fact), 0o600))
 		c := New(Config{Log: m.log, Node: "a", Outage: m.outage("a", dir)})
 		facts := c.offline.of("wbs6ct5b35x8")
-		if len(facts) != 1 || facts[0].Events[0].User != "cyd" || !facts[0].Events[0].Ban || facts[0].Node != "a" {
+		if len(facts) != 1 || facts[0].Events[0].User() != "cyd" || !facts[0].Events[0].View().Ban || facts[0].Node != "a" {
 			t.Errorf("taken up: %+v", facts)
 		}
 	})

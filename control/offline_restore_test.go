@@ -39,7 +39,7 @@ func TestOutboxSurvivesAnEmptyLog(t *testing.T) {
 		_, err = m.log.Append(t.Context(), id, restored)
 		must(t, err)
 		time.Sleep(2 * unknownRetry)
-		if !slices.ContainsFunc(m.entries(id), func(e room.Event) bool { return e.Type == room.EventRemoved && e.User == "cyd" && e.Ban }) {
+		if !slices.ContainsFunc(m.entries(id), func(e room.Event) bool { return e.Is[room.EventRemoved]() && e.User() == "cyd" && e.View().Ban }) {
 			t.Error("the restored log does not have the ban")
 		}
 		if files, err := os.ReadDir(dir); err != nil || len(files) != 0 {

@@ -60,7 +60,7 @@ func TestRestrictingGoesOn(t *testing.T) {
 
 		back(a, b, c)
 		events := m.entries(id)[before:]
-		if len(events) != 2 || events[0].Type != room.EventMuted || events[1].Type != room.EventRemoved || !events[1].Ban {
+		if len(events) != 2 || !events[0].Is[room.EventMuted]() || !events[1].Is[room.EventRemoved]() || !events[1].View().Ban {
 			t.Fatalf("the log has %+v, want one mute and one ban", events)
 		}
 		for _, n := range []*meshNode{a, b, c} {
@@ -98,8 +98,8 @@ func TestOneNodeCutOff(t *testing.T) {
 		b.refused(id, cyd, room.Unmute{User: "cyd"}, room.ErrForbidden)
 		b.do(id, ada, room.Edit{Title: new(string("Later"))})
 		events := m.entries(id)
-		if n := len(events); events[n-2].Type != room.EventRemoved || events[n-1].Type != room.EventEdited {
-			t.Errorf("the log ends with %s, %s; want the ban before what came after", events[n-2].Type, events[n-1].Type)
+		if n := len(events); !events[n-2].Is[room.EventRemoved]() || !events[n-1].Is[room.EventEdited]() {
+			t.Errorf("the log ends with %s, %s; want the ban before what came after", events[n-2].Type(), events[n-1].Type())
 		}
 		back(a)
 		if again := m.entries(id); len(again) != len(events) {
@@ -217,7 +217,7 @@ func TestDecisionsOutliveTheirNode(t *testing.T) {
 			back(a, c)
 			time.Sleep(outbox.OthersWait)
 			events := m.entries(id)
-			if last := events[len(events)-1]; last.Type != room.EventMuted || last.User != "bob" {
+			if last := events[len(events)-1]; !last.Is[room.EventMuted]() || last.User() != "bob" {
 				t.Errorf("node back %v: the log ends with %+v, want the mute", comesBack, last)
 			}
 			if comesBack {
@@ -309,8 +309,8 @@ func TestHourLongOutage(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		inLog := map[rotunda.UserID]int{}
 		for _, e := range m.entries(id) {
-			if e.Type == room.EventRemoved {
-				inLog[e.User]++
+			if e.Is[room.EventRemoved]() {
+				inLog[e.User()]++
 			}
 		}
 		for u := range banned {
@@ -333,7 +333,7 @@ func TestOfflineDecisionsFromPeers(t *testing.T) {
 		a, _, _ := m.three()
 		id := stage(a.node)
 		away(a)
-		good := OfflineDecision{ID: "x", Room: id, Node: "b", Events: []room.Event{{ID: "x-0", At: time.Now(), Type: room.EventMuted, User: "bob", Fact: true}}}
+		good := OfflineDecision{ID: "x", Room: id, Node: "b", Events: []room.Event{{ID: "x-0", At: time.Now(), Fact: true, Body: room.EventMuted{User: "bob"}}}}
 		seal := m.outage("b", "").Seal
 		encoded := func(change func(*OfflineDecision)) []byte {
 			f := good
@@ -365,7 +365,8 @@ func TestOfflineDecisionsFromPeers(t *testing.T) {
 		}
 		// An event that gives is sealed by a node: it changes nothing all the same.
 		if err := a.ReceiveDecision(encoded(func(f *OfflineDecision) {
-			f.ID, f.Events[0].ID, f.Events[0].Type, f.Events[0].User = "z", "z-0", room.EventApproved, "eve"
+			f.ID, f.Events[0].ID = "z", "z-0"
+			f.Events[0].Body = room.EventApproved{User: "eve"}
 		})); err != nil {
 			t.Error(err)
 		}
@@ -393,7 +394,7 @@ func TestOutboxFails(t *testing.T) {
 			t.Error("bob is not muted")
 		}
 		back(a)
-		if e := m.entries(id); e[len(e)-1].Type != room.EventMuted {
+		if e := m.entries(id); !e[len(e)-1].Is[room.EventMuted]() {
 			t.Errorf("the log ends with %+v", e[len(e)-1])
 		}
 	})
@@ -408,7 +409,8 @@ func TestOfflineDecisionsAreBounded(t *testing.T) {
 		away(a)
 		fact := func(r rotunda.RoomID, i int) OfflineDecision {
 			name := fmt.Sprint("f", i)
-			return OfflineDecision{ID: name, Room: r, Node: "b", Events: []room.Event{{ID: name + "-0", At: time.Now(), Type: room.EventRemoved, User: rotunda.UserID(fmt.Sprint("troll-", i)), Ban: true, Fact: true}}}
+			ban := room.EventRemoved{User: rotunda.UserID(fmt.Sprint("troll-", i)), Ban: true}
+			return OfflineDecision{ID: name, Room: r, Node: "b", Events: []room.Event{{ID: name + "-0", At: time.Now(), Fact: true, Body: ban}}}
 		}
 		taken := 0
 		for i := range roomDecisionsMax + 100 {
@@ -435,7 +437,7 @@ func TestOfflineDecisionsAreBounded(t *testing.T) {
 }
 
 func FuzzFact(f *testing.F) {
-	good := OfflineDecision{ID: "x", Room: "r", Node: "b", Events: []room.Event{{ID: "x-0", At: time.Unix(1, 0), Type: room.EventMuted, User: "bob", Fact: true}}}
+	good := OfflineDecision{ID: "x", Room: "r", Node: "b", Events: []room.Event{{ID: "x-0", At: time.Unix(1, 0), Fact: true, Body: room.EventMuted{User: "bob"}}}}
 	b, err := good.encode(7, plaintext)
 	if err != nil {
 		f.Fatal(err)

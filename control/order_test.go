@@ -19,7 +19,7 @@ func (n *node) changesText(id rotunda.RoomID, after, upTo uint64) string {
 	var out []string
 	err := n.Changes(n.t.Context(), id, after, upTo, func(c Change) error {
 		mark := ""
-		if c.Event.Type == "" {
+		if c.Event.Body == nil {
 			mark = "S"
 		} else if c.Before.Seq != c.State.Seq-1 || c.Event.Seq != c.State.Seq {
 			n.t.Errorf("event %d leads from %d to %d", c.Event.Seq, c.Before.Seq, c.State.Seq)

@@ -46,7 +46,7 @@ func TestLoadFromPeer(t *testing.T) {
 		w := b.watch(id)
 		back(a, b, c)
 		events := m.entries(id)[before:]
-		if len(events) != 2 || events[0].Type != room.EventMuted || events[1].Type != room.EventRemoved {
+		if len(events) != 2 || !events[0].Is[room.EventMuted]() || !events[1].Is[room.EventRemoved]() {
 			t.Fatalf("the log has %+v, want one mute and one ban", events)
 		}
 		a.do(id, ada, room.Edit{Title: new(string("Later"))})
@@ -221,7 +221,7 @@ func TestWhatNeverWasIsNotVouchedFor(t *testing.T) {
 		m.mu.Lock()
 		m.lies["a"] = func(answer []byte) []byte {
 			s := a.followers.peek(id).Clone()
-			s.Apply(room.Event{ID: "made-up", Seq: s.Seq + 1, At: time.Now(), Type: room.EventLocked})
+			s.Apply(room.Event{ID: "made-up", Seq: s.Seq + 1, At: time.Now(), Body: room.EventLocked{}})
 			data, err := pack(s)
 			must(t, err)
 			lie, err := json.Marshal(stateResponse{Version: peercall.RoomState.Version, Seq: s.Seq, Hash: make([]byte, 32), Data: data})

@@ -67,7 +67,7 @@ func (c *Control) LatestRecord(ctx context.Context, id rotunda.RoomID, until uin
 			var e room.Event
 			if e, err = c.decodeKept(id, part, entry); err != nil {
 				err = translate(id, err)
-			} else if e.Recorded() && (user == "" || e.User == user || e.By == user || slices.Contains(e.Users, user)) {
+			} else if e.Recorded() && (user == "" || e.User() == user || e.By == user || slices.Contains(e.View().Users, user)) {
 				out = append(out, e)
 			}
 		}

@@ -22,15 +22,15 @@ func Request(ctx context.Context) string {
 // logLifecycle logs a room's creation, start, end and erasure, on the node that decided them.
 func (wr *writer) logLifecycle(s *room.State, events []room.Event) {
 	for _, e := range events {
-		switch e.Type {
+		switch b := e.Body.(type) {
 		case room.EventCreated:
-			wr.cfg.Logger.Info("room created", "room", s.ID, "by", e.By, "home", e.Node, "request", e.Request)
+			wr.cfg.Logger.Info("room created", "room", s.ID, "by", e.By, "home", b.Node, "request", e.Request)
 		case room.EventStarted:
 			wr.cfg.Logger.Info("room started", "room", s.ID, "by", e.By, "request", e.Request)
 		case room.EventErased:
-			wr.cfg.Logger.Info("room erased", "room", s.ID, "by", e.By, "record", e.Note != "", "request", e.Request)
+			wr.cfg.Logger.Info("room erased", "room", s.ID, "by", e.By, "record", b.Note != "", "request", e.Request)
 		case room.EventEnded:
-			wr.cfg.Logger.Info("room ended", "room", s.ID, "by", e.By, "reason", e.Reason, "request", e.Request)
+			wr.cfg.Logger.Info("room ended", "room", s.ID, "by", e.By, "reason", b.Reason, "request", e.Request)
 		}
 	}
 }

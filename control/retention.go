@@ -148,7 +148,7 @@ func (m *maintenance) finalize(ctx context.Context, id rotunda.RoomID) error {
 	if erased := o.state.Erased; !erased.At.IsZero() && !erased.Record {
 		keep = func(entry eventlog.Entry) bool {
 			e, _, err := m.c.decode(id, entry)
-			return err == nil && e.Type == room.EventErased
+			return err == nil && e.Is[room.EventErased]()
 		}
 	}
 	if err == nil {

@@ -149,7 +149,7 @@ func TestErase(t *testing.T) {
 			t.Errorf("the log still contains erased text: %s", left)
 		}
 		if err := there.Follow(t.Context(), id, 1, func(c Change) error {
-			if c.Event.Type != "" || c.State.Details.Title != "" {
+			if c.Event.Body != nil || c.State.Details.Title != "" {
 				t.Errorf("a resuming follower got event %+v, want an empty snapshot", c.Event)
 			}
 			return errEnough

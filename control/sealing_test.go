@@ -180,7 +180,7 @@ func fencedRoomIsSealed(t *testing.T, log *faulty) {
 		return len(rooms) == 1 && strings.HasPrefix(rooms[0].Title, "Secret title") && len(rooms[0].Regions) == 2
 	})
 	events, err := late.Record(t.Context(), id, 0)
-	if err != nil || len(events) == 0 || events[0].Type != room.EventCreated {
+	if err != nil || len(events) == 0 || !events[0].Is[room.EventCreated]() {
 		t.Errorf("record: %d, %v", len(events), err)
 	}
 	if r, err := eventlog.Verify(t.Context(), log, id); err != nil || r.Err != nil || r.Compacted == 0 {
@@ -269,12 +269,12 @@ func TestSealedSizes(t *testing.T) {
 		}
 		users = append(users, rotunda.UserID(name))
 	}
-	fact.Events = []room.Event{{ID: fact.eventID(0), Type: room.EventMutedAll, Users: users, Fact: true, At: time.Now()}}
+	fact.Events = []room.Event{{ID: fact.eventID(0), Fact: true, At: time.Now(), Body: room.EventMutedAll{Users: users}}}
 	b, err := fact.encode(1, c.seal)
 	if err != nil || len(b) > 11<<10 {
 		t.Errorf("fact of %d bytes: %v", len(b), err)
 	}
-	if back, err := parseDecision(b, c.unseal); err != nil || len(back.Events[0].Users) != room.StageMax {
+	if back, err := parseDecision(b, c.unseal); err != nil || len(back.Events[0].View().Users) != room.StageMax {
 		t.Errorf("fact does not come back: %v", err)
 	}
 	other := New(Config{Log: log, Node: "o", Region: "out", Fence: keys.ring(t, log, "out")})

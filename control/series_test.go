@@ -92,7 +92,7 @@ func TestSeriesSurvivesAnOlderNode(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		n := start(t, log, "n1")
 		id := n.createWeekly(room.Create{})
-		event, _ := json.Marshal(room.Event{Seq: 3, At: time.Now(), By: "ada", Type: room.EventEnded})
+		event, _ := json.Marshal(room.Event{Seq: 3, At: time.Now(), By: "ada", Body: room.EventEnded{}})
 		summary, _ := json.Marshal(room.Summary{State: room.Ended, Host: "ada", EndedAt: new(time.Now())})
 		b := eventlog.Batch{After: headOf(t, log, id), Records: []eventlog.Record{{ID: "older", Data: event}}, Summary: summary}
 		if _, err := log.Append(t.Context(), id, b); err != nil {

@@ -22,7 +22,7 @@ func count(t *testing.T, log eventlog.Reader, id rotunda.RoomID, kind room.Event
 			t.Fatal(err)
 		}
 		for _, e := range entries {
-			if event, _ := decode(e); event.Type == kind {
+			if event, _ := decode(e); event.Type() == kind {
 				n++
 			}
 			if at, err = at.Next(id, e); err != nil {
@@ -61,14 +61,14 @@ func TestWhatIsDueIsDoneOnce(t *testing.T) {
 				}
 				time.Sleep(time.Until(due) + dueLate + dueSpread + dueAgain)
 				synctest.Wait()
-				if n := count(t, log, id, room.EventAbsent); n != 1 {
+				if n := count(t, log, id, "absent"); n != 1 {
 					t.Errorf("%d times absent, want once", n)
 				}
 				for began := time.Now(); nodes[2].get(id).Phase != room.Ended && time.Since(began) < time.Hour; {
 					time.Sleep(time.Minute)
 				}
 				time.Sleep(time.Minute) // for whoever says it again
-				if n, held, ended := count(t, log, id, room.EventAbsent), count(t, log, id, room.EventHeld), count(t, log, id, room.EventEnded); n != 1 || held != 1 || ended != 1 {
+				if n, held, ended := count(t, log, id, "absent"), count(t, log, id, "held"), count(t, log, id, "ended"); n != 1 || held != 1 || ended != 1 {
 					t.Errorf("%d times absent, %d held, %d ended; want each once", n, held, ended)
 				}
 				if s := nodes[2].get(id); s.Phase != room.Ended {

@@ -57,9 +57,9 @@ func TestTurnsAreFair(t *testing.T) {
 			if !ok {
 				continue
 			}
-			had = append(had, c.Event.User)
+			had = append(had, c.Event.User())
 			if took := 60 * ratio; end != room.TurnTime || took < 59 || took > 61 {
-				t.Errorf("the turn of %s took %.2f s, ended by %s; want 60 s, by time", c.Event.User, took, end)
+				t.Errorf("the turn of %s took %.2f s, ended by %s; want 60 s, by time", c.Event.User(), took, end)
 			}
 		}
 		if fmt.Sprint(had) != fmt.Sprint(order) {

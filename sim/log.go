@@ -104,9 +104,10 @@ func (w *World) append(l *roomLog, leader int, at time.Time, a room.Actor, cmd r
 	for _, e := range events {
 		l.state.Apply(e)
 		l.events = append(l.events, e)
-		w.tell("%s: %s %s %s", l.id, e.Type, e.User, e.Node)
+		entry, _ := e.MarshalJSON() // only a time after the year 9999 fails
+		w.tell("%s: %s", l.id, entry)
 		if err := l.state.CheckInvariants(); err != nil {
-			w.fail("%s: after %s %s: %v", l.id, e.Type, e.User, err)
+			w.fail("%s: after %s %s: %v", l.id, e.Type(), e.User(), err)
 		}
 		w.checkHomesInside(l)
 	}

@@ -66,7 +66,7 @@ func (s *served) apply(to int) {
 	}
 	for ; s.applied < to; s.applied++ {
 		e := s.log.events[s.applied]
-		if w.cfg.broken.skipEvent && s.n.index == 0 && e.Type == room.EventMuted {
+		if w.cfg.broken.skipEvent && s.n.index == 0 && e.Is[room.EventMuted]() {
 			continue
 		}
 		if e.Seq != s.state.Seq+1 && !w.cfg.broken.skipEvent {
@@ -74,7 +74,7 @@ func (s *served) apply(to int) {
 		}
 		s.state.Apply(e)
 		if err := s.state.CheckInvariants(); err != nil {
-			w.fail("%s: %s after %s: %v", s.n.id, s.log.id, e.Type, err)
+			w.fail("%s: %s after %s: %v", s.n.id, s.log.id, e.Type(), err)
 		}
 		w.note(tagEvent, uint64(s.n.index), e.Seq)
 	}

@@ -119,7 +119,7 @@ func (c SetAdmission) decide(d *draft) error {
 		if d.Phase != Ended || d.actor.System || d.actor.User == d.Admission.Creator { // a former co-host must not close later rooms
 			d.noteRevoked(&next)
 		}
-		d.emit(Event{Type: EventAdmission, Admission: &next})
+		d.emit(EventAdmission{Admission: next})
 	}
 	return err
 }
@@ -157,6 +157,32 @@ func (c SetAdmission) applied(s *State, by rotunda.UserID) (Admission, error) {
 		a.setLink(KeyProof(*c.Key))
 	}
 	return a, nil
+}
+
+func init() {
+	declare[EventAdmission]("admission_changed", public|urgent)
+}
+
+// EventAdmission replaces the room's admission. A node gives the reason RoleEnded, ReasonBan or ReasonSeries.
+type EventAdmission struct {
+	cause
+	scope
+	Admission Admission `json:"admission"`
+	Entrants  Entrants  `json:"entrants,omitempty"` // added to those of the room
+}
+
+func (e *EventAdmission) prepare(d *draft) { e.Confined = d.confined() }
+
+func (e EventAdmission) apply(s *State, h Header) {
+	merge := func(own *OwnerSettings) { own.mergeAdmission(s.Admission, e.Admission, s.Series.Repeat.Host) }
+	s.trackOwnerSettings(h.By, e.Confined || e.Reason == RoleEnded, merge)
+	s.trackIssue(h, InvitationLink, e.Admission.Link, e.Reason)
+	if s.Phase != Scheduled { // otherwise there is no audio to withhold yet
+		s.opened.admit(s.Admission, e.Admission, h.At)
+	}
+	s.dropEntrants(s.Admission.linksEndedBy(e.Admission)...)
+	s.addEntrants(e.Entrants)
+	s.Admission = e.Admission
 }
 
 // ViewAdmission is the API representation of who may enter a private room.

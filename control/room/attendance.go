@@ -32,10 +32,19 @@ func (MarkAttendanceReady) decide(d *draft) error {
 		return fmt.Errorf("the room has not ended: %w", ErrConflict)
 	}
 	if d.AwaitsAttendance() {
-		d.emit(Event{Type: EventAttendanceReady})
+		d.emit(EventAttendanceReady{})
 	}
 	return nil
 }
+
+func init() {
+	declare[EventAttendanceReady]("attendance_ready", public)
+}
+
+// EventAttendanceReady announces the attendance report.
+type EventAttendanceReady struct{}
+
+func (EventAttendanceReady) apply(s *State, _ Header) { s.Attendance.Ready = true }
 
 // KeepsAttendance reports whether the room has an attendance report, or will have one.
 func (s *State) KeepsAttendance() bool { return s.Attendance.Owner != "" }

@@ -37,12 +37,23 @@ func (s *State) sampleCount(known bool, listeners, peak int) int {
 	return 0
 }
 
-// applyAudienceSample adds the sample of an event. One that arrives after the end counts as the sample of the end.
-func (s *State) applyAudienceSample(e Event) {
-	sample := Heads{e.At, e.Count - 1}
+// statistics holds the home's counts in an event.
+type statistics struct {
+	Count  int    `json:"count,omitempty"` // the number of listeners plus one; 0 if it is unknown
+	Totals Totals `json:"totals,omitzero"`
+}
+
+// addStatistics adds the totals and the sample of an event. A sample that arrives after the end counts as the sample of the end.
+func (s *State) addStatistics(e statistics, at time.Time) {
+	s.totals = s.totals.merge(e.Totals)
+	if e.Count <= 0 {
+		return
+	}
+	sample := Heads{at, e.Count - 1}
 	if s.Phase == Ended {
 		sample.At = s.EndedAt
-		if last := len(s.audience) - 1; last >= 0 && s.audience[last].At.Equal(sample.At) {
+		last := len(s.audience) - 1
+		if last >= 0 && s.audience[last].At.Equal(sample.At) {
 			sample.Listeners, s.audience = max(sample.Listeners, s.audience[last].Listeners), s.audience[:last]
 		}
 	}

@@ -76,7 +76,7 @@ func (OpenBackstage) decide(d *draft) error {
 		return fmt.Errorf("the room has already started: %w", ErrConflict)
 	}
 	if until := d.now.Add(BackstageMax); until.Sub(d.backstageUntil) >= backstageRenewal {
-		d.emit(Event{Type: EventBackstageOpened, Until: until})
+		d.emit(EventBackstageOpened{Until: until})
 	}
 	return nil
 }
@@ -90,7 +90,7 @@ func (CloseBackstage) decide(d *draft) error {
 
 // closeBackstage closes the backstage and ends its sessions in the log. Nodes do not report presence in a scheduled
 // room without a backstage, so the users would otherwise stay listed as connected.
-func (d *draft) closeBackstage(emit func(Event)) {
+func (d *draft) closeBackstage(emit func(EventBackstageClosed)) {
 	var nodes []rotunda.NodeID
 	for _, p := range d.stage {
 		nodes = append(nodes, p.Nodes...)
@@ -100,8 +100,23 @@ func (d *draft) closeBackstage(emit func(Event)) {
 	}
 	slices.Sort(nodes)
 	nodes = slices.Compact(nodes)
-	emit(Event{Type: EventBackstageClosed})
+	emit(EventBackstageClosed{})
 	for _, node := range nodes[:min(len(nodes), backstageNodesMax)] {
-		d.emitAsNode(Event{Type: EventGone, Node: node})
+		d.emitAsNode(EventGone{Node: node})
 	}
 }
+
+func init() {
+	declare[EventBackstageOpened]("backstage_opened", public)
+	declare[EventBackstageClosed]("backstage_closed", public|urgent)
+}
+
+// EventBackstageOpened opens or extends the backstage.
+type EventBackstageOpened struct{ period }
+
+func (e EventBackstageOpened) apply(s *State, _ Header) { s.backstageUntil = e.Until }
+
+// EventBackstageClosed closes the backstage.
+type EventBackstageClosed struct{}
+
+func (EventBackstageClosed) apply(s *State, _ Header) { s.backstageUntil = time.Time{} }

@@ -16,7 +16,7 @@ const BotsMax = 256
 // BotAccess describes the audio that a bot receives through one node.
 type BotAccess string
 
-// The kinds of access. The values are stored in Event.Note.
+// The kinds of access.
 const (
 	BotDisconnected BotAccess = ""
 	BotConnected    BotAccess = "connected" // it receives at most the mix, as any listener does
@@ -58,7 +58,7 @@ func (c SetBot) decide(d *draft) error {
 	switch was := bot.Nodes[c.Node]; {
 	case was == c.Access:
 	case c.Access == BotDisconnected:
-		d.emit(Event{Type: EventBotDisconnected, User: c.User, Node: c.Node})
+		d.emit(EventBotDisconnected{User: c.User, Node: c.Node})
 	case c.Access != BotConnected && c.Access != BotVoices:
 		return fmt.Errorf("access: %w: %.20q", ErrInvalid, string(c.Access))
 	case !listed && len(d.bots) >= BotsMax:
@@ -66,7 +66,7 @@ func (c SetBot) decide(d *draft) error {
 	case was == BotDisconnected && len(bot.Nodes) >= nodesMax:
 		return fmt.Errorf("%s is already connected to %d nodes: %w", c.User, nodesMax, ErrFull)
 	default:
-		d.emit(Event{Type: EventBotConnected, User: c.User, Name: sanitize.Name(c.Called), Node: c.Node, Note: string(c.Access)})
+		d.emit(EventBotConnected{User: c.User, Name: sanitize.Name(c.Called), Node: c.Node, Access: c.Access})
 	}
 	return nil
 }
@@ -75,32 +75,42 @@ func (c SetBot) decide(d *draft) error {
 // understand that event without knowing the bots.
 func (d *draft) disconnectBots(node rotunda.NodeID) {
 	for _, u := range d.BotsAt(node) {
-		d.emit(Event{Type: EventBotDisconnected, User: u, Node: node})
+		d.emit(EventBotDisconnected{User: u, Node: node})
 	}
 }
 
-func (s *State) applyBot(e Event) {
+func init() {
+	declare[EventBotConnected]("bot_connected", public)
+	declare[EventBotDisconnected]("bot_disconnected", public)
+}
+
+// EventBotConnected sets a bot's access on a node.
+type EventBotConnected struct {
+	named
+	atNode
+	Access BotAccess `json:"note,omitempty"`
+}
+
+func (e EventBotConnected) apply(s *State, _ Header) {
 	bot := s.bots[e.User]
 	bot.Name, bot.Nodes = cmp.Or(e.Name, bot.Name), maps.Clone(bot.Nodes)
-	if e.Type == EventBotConnected {
-		put(&bot.Nodes, e.Node, BotAccess(e.Note))
-	} else {
-		delete(bot.Nodes, e.Node)
-	}
-	if len(bot.Nodes) > 0 {
-		put(&s.bots, e.User, bot)
-	} else {
-		delete(s.bots, e.User)
-	}
+	put(&bot.Nodes, e.Node, e.Access)
+	put(&s.bots, e.User, bot)
 }
 
-// markBot sets e.Bot if a bot asks to speak, comes on stage or opens a microphone. The mark outlasts the bot's connection.
-func (d *draft) markBot(e *Event) {
-	switch e.Type {
-	case EventCreated, EventRequested, EventAccepted, EventClaimed:
-		e.Bot = d.actor.Bot && e.User == d.actor.User
-	case EventPublished:
-		e.Bot = d.actor.Bot || d.bots[e.User].Nodes[e.Node] != BotDisconnected
+// EventBotDisconnected ends a bot's access on a node.
+type EventBotDisconnected struct {
+	target
+	atNode
+}
+
+func (e EventBotDisconnected) apply(s *State, _ Header) {
+	editValue(s.bots, e.User, func(bot *Bot) {
+		bot.Nodes = maps.Clone(bot.Nodes)
+		delete(bot.Nodes, e.Node)
+	})
+	if len(s.bots[e.User].Nodes) == 0 {
+		delete(s.bots, e.User)
 	}
 }
 

@@ -73,7 +73,7 @@ func (c SetCaptions) decide(d *draft) error {
 		}
 	}
 	if next.Recognizer != d.Captions.Recognizer || next.Language != d.Captions.Language {
-		d.emit(Event{Type: EventCaptions, Captions: &next})
+		d.emit(EventCaptions{Captions: next})
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func (c SetCaptionKey) decide(d *draft) error {
 		next.KeyHash = proof(c.Key)
 	}
 	if next.KeyHash != d.Captions.KeyHash {
-		d.emit(Event{Type: EventCaptions, Captions: &next})
+		d.emit(EventCaptions{Captions: next})
 	}
 	return nil
 }
@@ -105,8 +105,23 @@ func (c AddCaptionLanguage) decide(d *draft) error {
 		return fmt.Errorf("a room can have captions in at most %d languages: %w", caption.LanguagesMax, ErrFull)
 	}
 	next.Languages = append(slices.Clone(next.Languages), tag)
-	d.emit(Event{Type: EventCaptions, Captions: &next})
+	d.emit(EventCaptions{Captions: next})
 	return nil
+}
+
+func init() {
+	declare[EventCaptions]("captions_changed", public)
+}
+
+// EventCaptions replaces the caption settings. A node may give the reason RoleEnded.
+type EventCaptions struct {
+	cause
+	Captions Captions `json:"captions"`
+}
+
+func (e EventCaptions) apply(s *State, h Header) {
+	s.trackIssue(h, CaptionURL, e.Captions.KeyHash, e.Reason)
+	s.Captions = e.Captions
 }
 
 // ViewCaptions describes a room's live captions.

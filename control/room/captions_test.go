@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,7 +16,8 @@ func TestCaptionSettings(t *testing.T) {
 	do := func(actor string, cmd Command) error {
 		events, err := s.Decide(time.Unix(1e9, 0), who(actor), cmd)
 		for _, e := range events {
-			if s.Apply(e); e.For(s, "lou").Captions.KeyHash != "" {
+			s.Apply(e)
+			if s.Captions.KeyHash != "" && strings.Contains(shownTo(t, s, e, "lou"), s.Captions.KeyHash) {
 				t.Error("a listener sees the hash of the caption URL's key")
 			}
 		}

@@ -44,14 +44,37 @@ func (c Exempt) decide(d *draft) error {
 	case c.On && !on && len(d.exempted) >= exemptedMax:
 		return fmt.Errorf("%d listeners are already exempt: %w", exemptedMax, ErrFull)
 	case c.On:
-		d.emit(Event{Type: EventExempted, User: c.User})
+		d.emit(EventExempted{User: c.User})
 	default:
-		d.emit(Event{Type: EventUnexempted, User: c.User})
+		d.emit(EventUnexempted{User: c.User})
 	}
 	return nil
 }
 
-func (s *State) applyExemption(u rotunda.UserID, on bool) {
+func init() {
+	declare[EventExempted]("exempted", public)
+	declare[EventUnexempted]("unexempted", public|urgent)
+}
+
+// EventExempted exempts a user from the loudness ceiling.
+type EventExempted struct{ affected }
+
+func (e EventExempted) apply(s *State, _ Header) { s.setExempt(e.User, true) }
+
+func (e EventExempted) hiddenFrom(s *State, reader rotunda.UserID) bool {
+	return !s.Role(e.User).OnStage() && !s.seesListener(reader, e.User)
+}
+
+// EventUnexempted ends a user's exemption.
+type EventUnexempted struct{ affected }
+
+func (e EventUnexempted) apply(s *State, _ Header) { s.setExempt(e.User, false) }
+
+func (e EventUnexempted) hiddenFrom(s *State, reader rotunda.UserID) bool {
+	return !s.Role(e.User).OnStage() && !s.seesListener(reader, e.User)
+}
+
+func (s *State) setExempt(u rotunda.UserID, on bool) {
 	switch {
 	case s.Role(u).OnStage():
 		s.change(u, func(p *Participant) { p.Exempt = on })

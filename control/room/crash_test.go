@@ -97,7 +97,7 @@ func (w *world) do(a Actor, cmd Command) {
 	}
 	for _, e := range events {
 		w.s.Apply(e)
-		if e.Type == EventSucceeded {
+		if e.Is[EventSucceeded]() {
 			w.taken++
 		}
 		if err := w.s.CheckInvariants(); err != nil {

@@ -123,51 +123,37 @@ func (d *draft) revokeLapsed() {
 		if d.Issuer(InvitationLink) != d.Series.Repeat.Host { // see inheritLink
 			d.noteRevoked(&next)
 		}
-		d.emitAsNode(Event{Type: EventAdmission, Admission: &next, Reason: RoleEnded})
+		d.emitAsNode(EventAdmission{Admission: next, Reason: RoleEnded})
 	}
 	if d.lapsed(d.Issuer(SpeakerLinkKey)) {
-		d.emitAsNode(Event{Type: EventLinkClosed, Reason: RoleEnded})
+		d.emitAsNode(EventLinkClosed{Reason: RoleEnded})
 	}
 	if d.lapsed(d.Issuer(CaptionURL)) {
 		next := d.Captions
 		next.KeyHash = ""
-		d.emitAsNode(Event{Type: EventCaptions, Captions: &next, Reason: RoleEnded})
+		d.emitAsNode(EventCaptions{Captions: next, Reason: RoleEnded})
 	}
 	for _, u := range d.lapsedInvitations() {
 		if len(d.events) >= declinesMax {
 			return
 		}
-		d.emitAsNode(Event{Type: EventDeclined, User: u, Reason: RoleEnded})
+		d.emitAsNode(EventDeclined{User: u, Reason: RoleEnded})
 	}
 }
 
-// trackIssues records the issuer of the credential that e creates or revokes. It must be called before e is applied.
-func (s *State) trackIssues(e Event) {
-	var c Credential
-	var hash string
-	switch {
-	case e.Type == EventCreated && e.By != e.User: // a back end has named the host
-		return
-	case (e.Type == EventCreated || e.Type == EventAdmission) && e.Admission != nil:
-		c, hash = InvitationLink, e.Admission.Link
-	case e.Type == EventLinkOpened || e.Type == EventLinkClosed:
-		c, hash = SpeakerLinkKey, e.Note
-	case e.Type == EventCaptions && e.Captions != nil:
-		c, hash = CaptionURL, e.Captions.KeyHash
-	default:
-		return
-	}
+// trackIssue records the issuer of a credential that an event creates or revokes. It must be called before the state has the new hash.
+func (s *State) trackIssue(h Header, c Credential, hash, reason string) {
 	if hash == s.hash(c) {
 		return
 	}
 	issuer := s.Issuer(c)
 	switch {
-	case e.Reason == RoleEnded && issuer != "":
-		put(&s.issues, c, issue{By: issuer, Revoked: e.At})
-	case e.Reason == ReasonBan:
-		put(&s.issues, c, issue{By: issuer, Revoked: e.At, Ban: true})
-	case hash != "" && e.By != "":
-		put(&s.issues, c, issue{By: e.By})
+	case reason == RoleEnded && issuer != "":
+		put(&s.issues, c, issue{By: issuer, Revoked: h.At})
+	case reason == ReasonBan:
+		put(&s.issues, c, issue{By: issuer, Revoked: h.At, Ban: true})
+	case hash != "" && h.By != "":
+		put(&s.issues, c, issue{By: h.By})
 	default:
 		delete(s.issues, c)
 	}

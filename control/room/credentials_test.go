@@ -13,7 +13,7 @@ import (
 func cohostIssues(t *testing.T, invitations int) *State {
 	s := restoredAfter(t, New(rotunda.PrivateID("r")), "ada", Create{Title: "T", Node: "n1", Admission: SetAdmission{Visibility: new(Private)}})
 	s = restoredAfter(t, s, "ada", Invite{"cleo"})
-	s.Apply(Event{Seq: s.Seq + 1, Type: EventAccepted, User: "cleo", Name: "Cleo", SSRC: 2})
+	s.Apply(Event{Seq: s.Seq + 1, Body: EventAccepted{User: "cleo", Name: "Cleo", SSRC: 2}})
 	s = restoredAfter(t, s, "ada", SetRole{User: "cleo", Role: rotunda.Cohost})
 	commands := []Command{SetAdmission{Key: new(linkKey + "i")}, OpenLink{linkKey + "s"}, SetCaptionKey{linkKey + "c"}}
 	for i := range invitations {

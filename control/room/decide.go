@@ -34,25 +34,39 @@ type draft struct {
 	events []Event
 }
 
+// preparer is an event that depends on the draft in the same way wherever it is emitted. The method has a pointer receiver.
+type preparer interface {
+	// prepare completes the event, or emits those that must precede it.
+	prepare(*draft)
+}
+
 // emit adds an event and applies it to the draft's own copy of the state.
-func (d *draft) emit(e Event) {
-	if e.Type == EventEnded {
-		d.removeTemporaryPolls()
-		d.returnToOwner()
-		d.withholdRecording()
+func (d *draft) emit[B Body](body B) {
+	p, prepares := any(&body).(preparer)
+	if prepares {
+		p.prepare(d)
 	}
+	e := Event{Seq: d.Seq + 1, At: d.now, By: d.by(), Body: body}
+	if e.kind().traits&operatorOnly == 0 && e.By != e.User() && d.Moderates(e.By) {
+		e.ByName = d.stage[e.By].Name
+	}
+	d.add(e)
+}
+
+func (d *draft) add(e Event) {
 	if len(d.events) == 0 {
 		d.State = d.State.Clone()
 	}
-	e.Seq, e.At = d.Seq+1, d.now
-	if !d.actor.System {
-		e.By = d.actor.User
-	}
-	e.Confined = d.confined() && e.inheritable() || d.Series.Active() && e.TitleScope != ""
-	d.markBot(&e)
-	d.stamp(&e)
 	d.Apply(e)
 	d.events = append(d.events, e)
+}
+
+// by returns the author of the events that the draft emits now.
+func (d *draft) by() rotunda.UserID {
+	if d.actor.System {
+		return ""
+	}
+	return d.actor.User
 }
 
 // admit does what is common to all commands: the actor is somebody, the room exists and is not over, nobody banned acts, a

@@ -38,8 +38,8 @@ func TestPolicyBounds(t *testing.T) {
 func TestEventsOfAnOlderVersion(t *testing.T) {
 	s := New("room")
 	old := &Details{Title: "Old", Mode: Discussion, Policy: Policy{SpeakersMax: 7, Requests: Closed}}
-	s.Apply(Event{Seq: 1, At: time.Unix(1e9, 0), Type: EventCreated, User: "ada", SSRC: 1, Node: "n1", Details: old})
-	s.Apply(Event{Seq: 2, At: time.Unix(1e9, 0), Type: EventEdited, By: "ada", Details: old})
+	s.Apply(Event{Seq: 1, At: time.Unix(1e9, 0), Body: EventCreated{User: "ada", SSRC: 1, Node: "n1", Details: old}})
+	s.Apply(Event{Seq: 2, At: time.Unix(1e9, 0), By: "ada", Body: EventEdited{Details: old}})
 	if err := s.CheckInvariants(); err != nil {
 		t.Error(err)
 	}

@@ -99,27 +99,18 @@ func (s *State) MayReact(u rotunda.UserID) bool {
 	return true
 }
 
-func init() {
-	declareRestriction[Lock](restriction{
-		event: EventLocked, urgent: true, recorded: true,
-		operation: func(Command) string { return "lock" },
-		applies: func(s *State, e Event, out *Event) bool {
-			out.Note = e.Note
-			return !s.Locked()
-		},
-	})
-}
+func (Lock) operation() string { return "lock" }
 
 func (c Lock) decide(d *draft) error {
 	if !d.Locked() {
-		d.emit(Event{Type: EventLocked, Note: c.Key})
+		d.emit(EventLocked{Key: c.Key})
 	}
 	return nil
 }
 
 func (Unlock) decide(d *draft) error {
 	if d.Locked() {
-		d.emit(Event{Type: EventUnlocked})
+		d.emit(EventUnlocked{})
 	}
 	return nil
 }
@@ -131,6 +122,39 @@ func (c Refresh) decide(d *draft) error {
 	case d.Phase != Live:
 		return ErrNotLive
 	}
-	d.emit(Event{Type: EventRefreshed, Joined: c.Joined})
+	d.emit(EventRefreshed{Joined: c.Joined})
 	return nil
 }
+
+func init() {
+	declare[EventLocked]("locked", public|urgent|recorded)
+	declare[EventUnlocked]("unlocked", public|urgent|recorded)
+	declare[EventRefreshed]("refreshed", public|recorded)
+	declareRestriction[Lock]()
+}
+
+// EventLocked locks the room.
+type EventLocked struct {
+	Key string `json:"note,omitempty"`
+}
+
+func (e EventLocked) apply(s *State, h Header) { s.LockedAt, s.lockKey = h.At, e.Key }
+
+func (e EventLocked) adopt(s *State, _ Header) (Body, bool) { return e, !s.Locked() }
+
+// EventUnlocked unlocks the room.
+type EventUnlocked struct{}
+
+func (EventUnlocked) apply(s *State, h Header) {
+	if s.Phase != Scheduled && s.Locked() {
+		s.opened.unlock(lockPeriod{s.LockedAt, h.At, s.lockKey})
+	}
+	s.LockedAt, s.lockKey = time.Time{}, ""
+}
+
+// EventRefreshed announces the topic again.
+type EventRefreshed struct {
+	Joined int `json:"joined,omitempty"`
+}
+
+func (e EventRefreshed) apply(s *State, h Header) { s.Refreshed = Refreshed{h.At, h.By, e.Joined} }

@@ -19,7 +19,7 @@ type Edges struct {
 func (e Edges) Has(node rotunda.NodeID) bool { return slices.Contains(e.Nodes, node) }
 
 // noteEdge records the role of the node of a session.
-func (s *State) noteEdge(e Event) {
+func (s *State) noteEdge(e connection) {
 	if e.Edge == s.Edges.Has(e.Node) {
 		return
 	}
@@ -49,6 +49,6 @@ func (s *State) mayBeHome(node rotunda.NodeID) bool {
 // leaveEdge makes the standby the home if the room needs a core node.
 func (d *draft) leaveEdge() {
 	if d.Phase == Live && d.Standby.Node != "" && !d.mayBeHome(d.Home) {
-		d.emitAsNode(Event{Type: EventHomed, Node: d.Standby.Node, Epoch: d.Standby.Epoch})
+		d.emitAsNode(EventHomed{Node: d.Standby.Node, Epoch: d.Standby.Epoch})
 	}
 }

@@ -85,8 +85,8 @@ func (c Edit) decide(d *draft) error {
 
 // editEvent returns the event that changes the details from was to now. It leaves out the long fields that
 // stay the same, because the moderation record keeps every edit.
-func editEvent(was, now Details) Event {
-	e := Event{Type: EventEdited, Details: &now}
+func editEvent(was, now Details) EventEdited {
+	e := EventEdited{Details: &now}
 	if now.Description != "" && now.Description == was.Description {
 		e.Unchanged, now.Description = append(e.Unchanged, "description"), ""
 	}
@@ -103,10 +103,7 @@ func editEvent(was, now Details) Event {
 }
 
 // detailsAfter returns the details in e, with the fields that it omits taken from s.
-func (s *State) detailsAfter(e Event) *Details {
-	if e.Details == nil || len(e.Unchanged) == 0 {
-		return e.Details
-	}
+func (s *State) detailsAfter(e EventEdited) Details {
 	d := *e.Details
 	for _, field := range e.Unchanged {
 		switch field {
@@ -120,21 +117,42 @@ func (s *State) detailsAfter(e Event) *Details {
 			d.Askers = s.Details.Askers
 		}
 	}
-	return &d
+	return d
 }
 
-func (s *State) applyEdited(e Event) {
+func init() {
+	declare[EventEdited]("edited", public|recorded)
+}
+
+// EventEdited replaces the room's details.
+type EventEdited struct {
+	scope
+	Details    *Details   `json:"details,omitempty"`
+	Unchanged  []string   `json:"unchanged,omitempty"` // the long fields that Details omits because they stay as they are
+	TitleScope TitleScope `json:"titleScope,omitempty"`
+	HostName   string     `json:"hostName,omitempty"` // the host's new name, if it changes
+}
+
+func (e *EventEdited) prepare(d *draft) {
+	e.Confined = d.confined() || d.Series.Active() && e.TitleScope != ""
+}
+
+func (e EventEdited) apply(s *State, h Header) {
+	if e.HostName != "" {
+		s.change(s.Host, func(p *Participant) { p.Name, p.Skeletons = e.HostName, skeletonsOf(e.HostName) })
+	}
 	if e.Details == nil {
 		return
 	}
-	changed := e.Details.changed(s.Details)
+	next := s.detailsAfter(e)
+	s.trackOwnerSettings(h.By, e.Confined, func(own *OwnerSettings) { own.mergeDetails(s.Details, next) })
+	s.trackTitle(Chapter{h.At, next.Title}, e.TitleScope)
+	changed := next.changed(s.Details)
 	if slices.Contains(changed, "rules") {
 		s.RulesVersion++
 	}
-	s.Details = *e.Details
-	s.Details.Policy = s.Details.Policy.filled()
-	from := max(0, len(s.history)+1-HistoryMax)
-	s.history = append(slices.Clone(s.history[from:]), Revision{
-		Seq: e.Seq, At: e.At, By: e.By, Changed: changed, Title: s.Details.Title, Mode: s.Details.Mode,
-	})
+	s.Details = next
+	s.Details.Policy = next.Policy.filled()
+	revision := Revision{Seq: h.Seq, At: h.At, By: h.By, Changed: changed, Title: next.Title, Mode: next.Mode}
+	s.history = append(slices.Clone(newest(s.history, HistoryMax-1)), revision)
 }

@@ -63,37 +63,29 @@ func (s *State) IsFirstUse(c Enter) bool {
 
 func (c Enter) decide(d *draft) error {
 	if d.IsFirstUse(c) {
-		d.emit(Event{Type: EventSettled, Entrants: Entrants{c.Link: {c.User}}})
+		d.emit(EventSettled{Entrants: Entrants{c.Link: {c.User}}})
 		d.retireLinks(c.User, d.removed.of(c.User))
 	}
 	return nil
 }
 
-// trackEntrants adds the entrants of e, and drops those of the links that e ends for everyone. It must be called before e is applied.
-func (s *State) trackEntrants(e Event) {
-	var ended []string
-	switch e.Type {
-	case EventInvited, EventApproved:
-		if e.Note == ByLink && s.Link.Proof != "" && s.entrants.len() < EntrantsMax {
-			s.addEntrants(Entrants{s.Link.Proof: {e.User}})
-		}
-	case EventAdmission:
-		if e.Admission != nil {
-			ended = s.Admission.linksEndedBy(*e.Admission)
-		}
-	case EventLinkOpened, EventLinkClosed:
-		if !slices.Contains(s.Admission.links(), s.Link.Proof) {
-			ended = []string{s.Link.Proof}
+// enterByLink records u as an entrant of the speaker link, if the note of their invitation or approval says that they have used it.
+func (s *State) enterByLink(u rotunda.UserID, note string) {
+	if note == ByLink && s.Link.Proof != "" && s.entrants.len() < EntrantsMax {
+		s.addEntrants(Entrants{s.Link.Proof: {u}})
+	}
+}
+
+// dropEntrants forgets the entrants of links that have ended for everyone.
+func (s *State) dropEntrants(links ...string) {
+	if len(links) == 0 {
+		return
+	}
+	for one := range s.entrants.all {
+		if slices.Contains(links, one.Link) {
+			s.entrants = s.entrants.remove(one, entrantOrder)
 		}
 	}
-	if len(ended) > 0 {
-		for one := range s.entrants.all {
-			if slices.Contains(ended, one.Link) {
-				s.entrants = s.entrants.remove(one, entrantOrder)
-			}
-		}
-	}
-	s.addEntrants(e.Entrants)
 }
 
 func (s *State) addEntrants(all Entrants) {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 
 	"rotunda"
@@ -71,12 +72,12 @@ func TestEntrantsAreBoundedAndHidden(t *testing.T) {
 	for i := range EntrantsMax {
 		all = append(all, rotunda.UserID(fmt.Sprintf("g_%016d", i)))
 	}
-	e := Event{Seq: st.s.Seq + 1, Type: EventSettled, Entrants: Entrants{link: all}}
+	e := Event{Seq: st.s.Seq + 1, Body: EventSettled{Entrants: Entrants{link: all}}}
 	if st.s.Apply(e); st.s.IsFirstUse(Enter{"bob", link}) || !st.s.Admits(Visitor{User: "bob", Proof: link}) {
 		t.Error("a full room must admit another user, but not record them")
 	}
-	if got := e.For(st.s, "ada").Entrants; got != nil {
-		t.Errorf("the host sees %d links with their entrants", len(got))
+	if strings.Contains(shownTo(t, st.s, e, "ada"), string(all[0])) {
+		t.Error("the host sees the entrants")
 	}
 	inherited := st.s.entrantsOf([]string{link})
 	if b, _ := json.Marshal(inherited); len(inherited[link]) < 1900 || len(b) > eventlog.DataMax*3/4 {

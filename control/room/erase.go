@@ -15,7 +15,7 @@ type Erase struct {
 func (Erase) Name() string                         { return "erase" }
 func (Erase) subject(*State, Actor) rotunda.UserID { return "" }
 
-// keepModerationLog is the value of Event.Note in an EventErased that keeps the moderation log.
+// keepModerationLog is the Note of an EventErased that keeps the moderation log.
 const keepModerationLog = "record"
 
 // Erased records when a room was erased. It is zero if the room was not.
@@ -32,9 +32,9 @@ func (c Erase) decide(d *draft) error {
 		return nil
 	}
 	if d.Phase != Ended {
-		d.emit(Event{Type: EventEnded, Reason: EndedErased})
+		d.emit(EventEnded{Reason: EndedErased})
 	}
-	e := Event{Type: EventErased}
+	e := EventErased{}
 	if c.Record {
 		e.Note = keepModerationLog
 	}
@@ -42,7 +42,16 @@ func (c Erase) decide(d *draft) error {
 	return nil
 }
 
-func (s *State) applyErased(e Event) {
+func init() {
+	declare[EventErased]("erased", public|urgent|recorded)
+}
+
+// EventErased replaces the state with what Erase keeps.
+type EventErased struct {
+	Note string `json:"note,omitempty"` // keepModerationLog or empty
+}
+
+func (e EventErased) apply(s *State, h Header) {
 	host := s.stage[s.Host]
 	var bans removals
 	for r := range s.removed.bars.all {
@@ -51,7 +60,8 @@ func (s *State) applyErased(e Event) {
 	*s = State{
 		ID: s.ID, Seq: s.Seq, Phase: Ended, CreatedAt: s.CreatedAt, StartedAt: s.StartedAt, EndedAt: s.EndedAt, Host: s.Host, HostSince: s.HostSince,
 		Home: s.Home, Epoch: s.Epoch, Fence: s.Fence, Hitless: s.Hitless, Details: Details{Mode: s.Details.Mode, Policy: s.Details.Policy},
-		Admission: Admission{Unlisted: s.Admission.Unlisted}, given: s.given, epochFloor: s.epochFloor, adopted: s.adopted, removed: bans, Erased: Erased{At: e.At, Record: e.Note == keepModerationLog},
+		Admission: Admission{Unlisted: s.Admission.Unlisted}, given: s.given, epochFloor: s.epochFloor, adopted: s.adopted, removed: bans,
+		Erased:  Erased{At: h.At, Record: e.Note == keepModerationLog},
 		StandIn: s.StandIn,
 		Series:  Series{Seed: s.Series.Seed, Next: s.Series.Next},
 		Setup:   Setup{Attendance: s.Setup.Attendance}, // shows that the room may have attendance rows to delete

@@ -19,7 +19,7 @@ func ExampleState_Decide() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println("first event:", events[0].Type)
+	fmt.Println("first event:", events[0].Type())
 	fmt.Println("sequence number before Apply:", s.Seq)
 	for _, e := range events {
 		s.Apply(e)

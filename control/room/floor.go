@@ -45,7 +45,7 @@ func (d *draft) takeFloor(u rotunda.UserID) error {
 	if h.Live && h.Role.Rank() >= d.Role(u).Rank() && d.Rotation.User != u {
 		return fmt.Errorf("%s: %w", holder, ErrFloorTaken)
 	}
-	d.emit(Event{Type: EventMuted, User: holder})
+	d.emit(EventMuted{User: holder})
 	return nil
 }
 
@@ -72,5 +72,5 @@ func (d *draft) clearFloor() {
 			users = append(users, p.User)
 		}
 	}
-	d.emitAsNode(Event{Type: EventMutedAll, Users: users})
+	d.emitAsNode(EventMutedAll{Users: users})
 }

@@ -98,13 +98,13 @@ func (s *State) PendingDeletions(deletedAt func(rotunda.UserID) time.Time) (pend
 	return pending
 }
 
-// WithoutDeleted returns e without the names and pictures of users who have been deleted since.
-func (e Event) WithoutDeleted(deletedAt func(rotunda.UserID) time.Time) Event {
+// WithoutDeleted returns e without the names of users who have been deleted since.
+func (e ViewEvent) WithoutDeleted(deletedAt func(rotunda.UserID) time.Time) ViewEvent {
 	if !deletedAt(e.User).Before(e.At) {
-		e.Name, e.Avatar = "", nil
+		e.Name = ""
 	}
 	if !deletedAt(e.By).Before(e.At) {
-		e.ByName, e.HostName = "", ""
+		e.ByName = ""
 	}
 	return e
 }
@@ -121,13 +121,13 @@ func (c Forget) decide(d *draft) error {
 		return nil
 	}
 	if !c.KeepName { // first, so that the other events have no name
-		d.emit(Event{Type: EventForgotten, User: u, Until: c.DeletedAt.UTC()})
+		d.emit(EventForgotten{User: u, DeletedAt: c.DeletedAt.UTC()})
 	}
 	if consent, ok := d.agreed[u]; ok && earlier(consent.At) {
-		d.emit(Event{Type: EventRecordRefused, User: u})
+		d.emit(EventRecordRefused{User: u})
 	}
 	if request, ok := d.queue.get(u); ok && earlier(request.At) {
-		d.emit(Event{Type: EventWithdrawn, User: u})
+		d.emit(EventWithdrawn{User: u})
 	}
 	if !earlier(d.knownSince(u)) {
 		return nil
@@ -136,32 +136,51 @@ func (c Forget) decide(d *draft) error {
 		if err := (SetRepeat{}).decide(d); err != nil {
 			return err
 		}
-		d.emit(Event{Type: EventEnded, Reason: EndedHostRemoved})
+		d.emit(EventEnded{Reason: EndedHostRemoved})
 	}
 	if owner, _ := d.RecordingOwner(); owner == u && !d.Recording.Since.IsZero() && d.Recording.Edit.Access != AccessPrivate {
 		edit := d.Recording.Edit
 		edit.Access, edit.Shared = AccessPrivate, false
-		d.emit(Event{Type: EventRecordEdited, Edit: &edit})
+		d.emit(EventRecordEdited{Edit: edit})
 	}
 	if d.Phase == Live && u == d.Host {
 		d.replaceHost()
 	}
 	if d.Phase != Ended && d.Role(u).OnStage() {
-		d.emit(Event{Type: EventRole, User: u, Role: rotunda.Listener})
+		d.emit(EventRole{User: u, Role: rotunda.Listener})
 	}
 	return nil
 }
 
-// applyForgotten removes a user's name and picture. TestForgetLeavesNoName fails if the state gets another place for them.
-func (s *State) applyForgotten(e Event) {
+// editValue edits the value of a key, if the map has it.
+func editValue[K comparable, V any](m map[K]V, key K, edit func(*V)) {
+	if v, ok := m[key]; ok {
+		edit(&v)
+		m[key] = v
+	}
+}
+
+func init() {
+	declare[EventForgotten]("forgotten", public)
+}
+
+// EventForgotten removes a user's name and picture. TestForgetLeavesNoName fails if the state gets another place for them.
+type EventForgotten struct {
+	target
+	DeletedAt time.Time `json:"until,omitzero"`
+}
+
+func (e EventForgotten) apply(s *State, _ Header) {
 	u := e.User
-	s.forgotten = append(slices.Clone(s.forgotten[max(0, len(s.forgotten)+1-forgottenMax):]), forgotten{u, e.Until})
-	if p, on := s.stage[u]; on && !p.Since.After(e.Until) {
-		p.Name, p.Skeletons, p.Avatar = "", skeletonsOf(""), new("")
+	s.forgotten = append(slices.Clone(s.forgotten[max(0, len(s.forgotten)+1-forgottenMax):]), forgotten{u, e.DeletedAt})
+	if p, on := s.stage[u]; on && !p.Since.After(e.DeletedAt) {
+		p.Name, p.Skeletons = "", skeletonsOf("")
+		p.Avatar = new("")
 		s.stage[u] = p
 	}
-	if a, ok := s.queue.get(u); ok && !a.At.After(e.Until) {
-		a.Name, a.Skeletons, a.Avatar, a.Note = "", skeletonsOf(""), new(""), ""
+	if a, ok := s.queue.get(u); ok && !a.At.After(e.DeletedAt) {
+		a.Name, a.Skeletons = "", skeletonsOf("")
+		a.Avatar, a.Note = new(""), ""
 		s.queue.put(a)
 	}
 	if r, ok := s.Removed(u); ok {
@@ -185,13 +204,5 @@ func (s *State) applyForgotten(e Event) {
 	}
 	if s.Recording.Owner == u {
 		s.Recording.OwnerName = ""
-	}
-}
-
-// editValue edits the value of a key, if the map has it.
-func editValue[K comparable, V any](m map[K]V, key K, edit func(*V)) {
-	if v, ok := m[key]; ok {
-		edit(&v)
-		m[key] = v
 	}
 }

@@ -182,8 +182,8 @@ func (c RequestHandoff) decide(d *draft) error {
 	case len(d.handoffs.recent(d.now)) >= HandoffsMax:
 		return fmt.Errorf("the room has had %d requests in %v: %w", HandoffsMax, HandoffWindow, ErrFull)
 	}
-	d.emit(Event{
-		Type: EventHandoffRequested, User: u, Name: sanitize.Name(d.actor.Name), Note: title, Count: max(0, c.Listeners),
+	d.emit(EventHandoffRequested{
+		User: u, Name: sanitize.Name(d.actor.Name), Title: title, Count: max(0, c.Listeners),
 		Source: source, Until: d.now.Add(HandoffAnswerMax),
 	})
 	return nil
@@ -198,7 +198,7 @@ func (c AcceptHandoff) decide(d *draft) error {
 		if err := d.receivesListeners(); err != nil {
 			return err
 		}
-		d.emit(Event{Type: EventHandoffAccepted, User: c.User, Until: d.now.Add(HandoffUseMax)})
+		d.emit(EventHandoffAccepted{User: c.User, Until: d.now.Add(HandoffUseMax)})
 		return nil
 	}
 	return fmt.Errorf("%s has no pending request: %w", c.User, ErrConflict)
@@ -211,11 +211,11 @@ func (c DeclineHandoff) decide(d *draft) error {
 	for _, h := range d.handoffs.Requests {
 		status := h.StatusAt(d.now)
 		if h.User == c.User && status == HandoffAccepted || (h.User == c.User || c.Block) && status == HandoffPending {
-			d.emit(Event{Type: EventHandoffDeclined, User: h.User})
+			d.emit(EventHandoffDeclined{User: h.User})
 		}
 	}
 	if c.Block && !d.handoffs.Blocked {
-		d.emit(Event{Type: EventHandoffsBlocked})
+		d.emit(EventHandoffsBlocked{})
 	}
 	return nil
 }
@@ -229,32 +229,69 @@ func (c HandOff) decide(d *draft) error {
 	case d.Phase != Live:
 		return ErrNotLive
 	}
-	d.emit(Event{Type: EventHandedOff, Room: c.To})
+	d.emit(EventHandedOff{Room: c.To})
 	return c.End.decide(d)
 }
 
-func (s *State) applyHandoff(e Event) {
-	switch e.Type {
-	case EventHandedOff:
-		s.handoffs.To = e.Room
-	case EventHandoffsBlocked:
-		s.handoffs.Blocked = true
-	case EventHandoffRequested:
-		r := HandoffRequest{User: e.User, Name: e.Name, Title: e.Note, Listeners: e.Count, Status: HandoffPending, At: e.At, Until: e.Until}
-		s.handoffs.Requests = append(s.handoffs.recent(e.At), handoff{r, e.Source})
-	default:
-		requests := slices.Clone(s.handoffs.Requests)
-		for i, r := range slices.Backward(requests) {
-			if r.User != e.User {
-				continue
-			}
-			requests[i].Status = HandoffDeclined
-			if e.Type == EventHandoffAccepted {
-				requests[i].Status, requests[i].Until = HandoffAccepted, e.Until
-			}
-			break
+func init() {
+	declare[EventHandoffRequested]("handoff_requested", 0)
+	declare[EventHandoffAccepted]("handoff_accepted", 0)
+	declare[EventHandoffDeclined]("handoff_declined", 0)
+	declare[EventHandoffsBlocked]("handoffs_blocked", 0)
+	declare[EventHandedOff]("handed_off", public)
+}
+
+// EventHandoffRequested is another host's request to send their listeners to this room.
+type EventHandoffRequested struct {
+	named
+	period
+	Title  string `json:"note,omitempty"`   // of the source
+	Count  int    `json:"count,omitempty"`  // of its listeners
+	Source string `json:"source,omitempty"` // the hash of its ID
+}
+
+func (e EventHandoffRequested) apply(s *State, h Header) {
+	r := HandoffRequest{User: e.User, Name: e.Name, Title: e.Title, Listeners: e.Count, Status: HandoffPending, At: h.At, Until: e.Until}
+	s.handoffs.Requests = append(s.handoffs.recent(h.At), handoff{r, e.Source})
+}
+
+// EventHandoffAccepted accepts a user's request.
+type EventHandoffAccepted struct {
+	target
+	period
+}
+
+func (e EventHandoffAccepted) apply(s *State, _ Header) {
+	s.handoffs.answer(e.User, func(r *handoff) { r.Status, r.Until = HandoffAccepted, e.Until })
+}
+
+// EventHandoffDeclined declines or cancels a user's request.
+type EventHandoffDeclined struct{ target }
+
+func (e EventHandoffDeclined) apply(s *State, _ Header) {
+	s.handoffs.answer(e.User, func(r *handoff) { r.Status = HandoffDeclined })
+}
+
+// EventHandoffsBlocked refuses all later requests.
+type EventHandoffsBlocked struct{}
+
+func (EventHandoffsBlocked) apply(s *State, _ Header) { s.handoffs.Blocked = true }
+
+// EventHandedOff sends the listeners to another room.
+type EventHandedOff struct {
+	Room rotunda.RoomID `json:"room,omitempty"`
+}
+
+func (e EventHandedOff) apply(s *State, _ Header) { s.handoffs.To = e.Room }
+
+// answer edits u's most recent request.
+func (h *handoffs) answer(u rotunda.UserID, edit func(*handoff)) {
+	h.Requests = slices.Clone(h.Requests)
+	for i, r := range slices.Backward(h.Requests) {
+		if r.User == u {
+			edit(&h.Requests[i])
+			return
 		}
-		s.handoffs.Requests = requests
 	}
 }
 

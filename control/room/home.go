@@ -65,9 +65,9 @@ func (c StandBy) decide(d *draft) error {
 	case c.Node == d.Standby.Node:
 		return nil
 	case c.Node == "":
-		d.emit(Event{Type: EventStandby})
+		d.emit(EventStandby{})
 	default:
-		d.emit(Event{Type: EventStandby, Node: c.Node, Epoch: d.nextEpoch()})
+		d.emit(EventStandby{Node: c.Node, Epoch: d.nextEpoch()})
 	}
 	return nil
 }
@@ -84,9 +84,9 @@ func (c TakeHome) decide(d *draft) error {
 	case c.Epoch <= d.Epoch:
 		return nil // it is so, or over
 	case d.Standby == Standby(c):
-		d.emit(Event{Type: EventHomed, Node: c.Node, Epoch: c.Epoch})
+		d.emit(EventHomed{Node: c.Node, Epoch: c.Epoch})
 	default:
-		d.emit(Event{Type: EventHomed, Node: d.Home, Epoch: d.nextEpoch()})
+		d.emit(EventHomed{Node: d.Home, Epoch: d.nextEpoch()})
 	}
 	return nil
 }
@@ -100,7 +100,7 @@ func (c HandOver) decide(d *draft) error {
 	case d.Standby.Node == "":
 		return fmt.Errorf("the room has no standby: %w", ErrConflict)
 	}
-	d.emit(Event{Type: EventHomed, Node: d.Standby.Node, Epoch: d.Standby.Epoch})
+	d.emit(EventHomed{Node: d.Standby.Node, Epoch: d.Standby.Epoch})
 	return nil
 }
 
@@ -110,14 +110,36 @@ func (d *draft) standDown(node rotunda.NodeID) {
 	if d.Standby.Node != node {
 		return
 	}
-	d.emit(Event{Type: EventStandby})
+	d.emit(EventStandby{})
 	if d.Phase == Live && d.Home != node {
-		d.emit(Event{Type: EventHomed, Node: d.Home, Epoch: d.nextEpoch()})
+		d.emit(EventHomed{Node: d.Home, Epoch: d.nextEpoch()})
 	}
 }
 
-// applyHomed also ends a standby whose epoch is not above the new one: it could not take over with it.
-func (s *State) applyHomed(e Event) {
+// follow moves the room's home to the microphone of u, if u is the host. Commands about other users must not move it, because it
+// may just have left the host's node for a reason.
+func (d *draft) follow(u rotunda.UserID) {
+	if p := d.stage[u]; u == d.Host && p.Live && p.Node != d.Home && d.Phase == Live && d.mayBeHome(p.Node) {
+		d.emit(EventHomed{Node: p.Node, Epoch: d.nextEpoch()})
+	}
+}
+
+func init() {
+	declare[EventHomed]("homed", public)
+	declare[EventStandby]("standby", public)
+}
+
+// program is a node and the epoch of the program that it mixes.
+type program struct {
+	atNode
+	Epoch rotunda.Epoch `json:"epoch,omitempty"`
+}
+
+// EventHomed moves the room's home. It also ends a standby whose epoch is not above the new one, because it could not take over.
+type EventHomed struct{ program }
+
+func (e EventHomed) apply(s *State, h Header) {
+	s.trackOutage(h.At, func(*Participant) bool { return true })
 	s.Home, s.Epoch = e.Node, e.Epoch
 	if s.Edges.Has(e.Node) {
 		s.Edges.LastHome = e.Node
@@ -130,19 +152,14 @@ func (s *State) applyHomed(e Event) {
 	s.addRecorders()
 }
 
-func (s *State) applyStandby(e Event) {
+// EventStandby names the standby. Without a node, the room has none.
+type EventStandby struct{ program }
+
+func (e EventStandby) apply(s *State, _ Header) {
 	s.given = max(s.given, e.Epoch)
 	s.Standby = Standby{e.Node, e.Epoch}
 	if e.Node == s.Home || e.Epoch <= s.Epoch {
 		s.Standby = Standby{} // written by somebody who knew of no standby: of no use
 	}
 	s.addRecorders()
-}
-
-// follow moves the room's home to the microphone of u, if u is the host. Commands about other users must not move it, because it
-// may just have left the host's node for a reason.
-func (d *draft) follow(u rotunda.UserID) {
-	if p := d.stage[u]; u == d.Host && p.Live && p.Node != d.Home && d.Phase == Live && d.mayBeHome(p.Node) {
-		d.emit(Event{Type: EventHomed, Node: p.Node, Epoch: d.nextEpoch()})
-	}
 }

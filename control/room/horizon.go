@@ -101,24 +101,22 @@ func (s *State) admittedSince(now time.Time, v Visitor, stay Stay) time.Time {
 	return since
 }
 
-// trackOpenings records an event that admits users. It must be staged before e is applied.
-func (s *State) trackOpenings(e Event) {
-	o := &s.opened
-	switch {
-	case s.Phase == Scheduled: // there is nothing to withhold yet
-	case e.Type == EventUnlocked && s.Locked():
-		if o.Locks = append(slices.Clip(o.Locks), lockPeriod{s.LockedAt, e.At, s.lockKey}); len(o.Locks) > pastLocksMax {
-			o.Forgotten, o.Locks = instant.Later(o.Forgotten, o.Locks[0].Until), o.Locks[1:]
-		}
-	case e.Type == EventUnbanned:
-		o.Unbanned = maps.Clone(o.Unbanned)
-		if put(&o.Unbanned, e.User, e.At); len(o.Unbanned) > unbannedMax {
-			u, _ := first(o.Unbanned, func(_ rotunda.UserID, at time.Time) (int64, bool) { return at.UnixMilli(), true })
-			o.Forgotten = instant.Later(o.Forgotten, o.Unbanned[u])
-			delete(o.Unbanned, u)
-		}
-	case e.Type == EventAdmission && e.Admission != nil:
-		o.admit(s.Admission, *e.Admission, e.At)
+// unlock records a lock that has ended.
+func (o *openings) unlock(l lockPeriod) {
+	o.Locks = append(slices.Clip(o.Locks), l)
+	if len(o.Locks) > pastLocksMax {
+		o.Forgotten, o.Locks = instant.Later(o.Forgotten, o.Locks[0].Until), o.Locks[1:]
+	}
+}
+
+// unban records a ban that has been lifted.
+func (o *openings) unban(u rotunda.UserID, at time.Time) {
+	o.Unbanned = maps.Clone(o.Unbanned)
+	put(&o.Unbanned, u, at)
+	if len(o.Unbanned) > unbannedMax {
+		oldest, _ := first(o.Unbanned, func(_ rotunda.UserID, at time.Time) (int64, bool) { return at.UnixMilli(), true })
+		o.Forgotten = instant.Later(o.Forgotten, o.Unbanned[oldest])
+		delete(o.Unbanned, oldest)
 	}
 }
 

@@ -80,25 +80,6 @@ func (s *State) ChannelAmong(offered []string, requested string) (tag string, er
 	return "", fmt.Errorf("%w: %.40q; omit lang for the original, or choose from: %s", ErrNoChannel, requested, strings.Join(offered, ", "))
 }
 
-func (s *State) applyInterpretation(e Event) {
-	in := &s.Interpretation
-	switch e.Type {
-	case EventLanguageAdded:
-		in.Languages = append(slices.Clone(in.Languages), e.Language)
-	case EventLanguageRemoved:
-		if in.Languages = slices.DeleteFunc(slices.Clone(in.Languages), func(l string) bool { return l == e.Language }); len(in.Languages) == 0 {
-			in.Languages = nil
-		}
-	case EventInterpreterAssigned:
-		s.assign(e.User, e.Language)
-		s.endTurn(e.User, e.At)
-		s.disown(e.User)
-	case EventInterpreterRemoved:
-		s.assign(e.User, "")
-		s.spend(e.User, rotunda.Speaker) // a bot that connects later must not claim the floor with its token
-	}
-}
-
 // assign sets the language into which u interprets, and mutes u if the language changed. An empty language ends the assignment.
 func (s *State) assign(u rotunda.UserID, language string) {
 	if s.Interprets(u) == language {

@@ -50,7 +50,7 @@ func (c AddLanguage) decide(d *draft) error {
 	case len(d.Interpretation.Languages) >= LanguagesMax:
 		return fmt.Errorf("a room can have at most %d interpretation channels: %w", LanguagesMax, ErrFull)
 	}
-	d.emit(Event{Type: EventLanguageAdded, Language: tag})
+	d.emit(EventLanguageAdded{Language: tag})
 	return nil
 }
 
@@ -62,7 +62,7 @@ func (c RemoveLanguage) decide(d *draft) error {
 	for _, u := range d.interpretersOf(tag) {
 		d.removeInterpreter(u)
 	}
-	d.emit(Event{Type: EventLanguageRemoved, Language: tag})
+	d.emit(EventLanguageRemoved{Language: tag})
 	return nil
 }
 
@@ -79,7 +79,7 @@ func (c AssignInterpreter) decide(d *draft) error {
 	case len(d.interpretersOf(tag)) >= InterpretersMax:
 		return fmt.Errorf("%s already has %d interpreters: %w", tag, InterpretersMax, ErrFull)
 	default:
-		d.emit(Event{Type: EventInterpreterAssigned, User: c.User, Name: d.stage[c.User].Name, Language: tag})
+		d.emit(EventInterpreterAssigned{User: c.User, Name: d.stage[c.User].Name, Language: tag})
 	}
 	if d.Role(c.User).OnStage() {
 		return nil
@@ -100,11 +100,11 @@ func (d *draft) removeInterpreter(u rotunda.UserID) {
 		return
 	}
 	if d.invited[u].Open {
-		d.emit(Event{Type: EventDeclined, User: u})
+		d.emit(EventDeclined{User: u})
 	}
-	d.emit(Event{Type: EventInterpreterRemoved, User: u, Name: d.stage[u].Name, Language: language})
+	d.emit(EventInterpreterRemoved{User: u, Name: d.stage[u].Name, Language: language})
 	if d.Role(u).OnStage() {
-		d.emit(Event{Type: EventRole, User: u, Role: rotunda.Listener})
+		d.emit(EventRole{User: u, Role: rotunda.Listener})
 	}
 }
 
@@ -112,7 +112,56 @@ func (d *draft) removeInterpreter(u rotunda.UserID) {
 func (d *draft) takeChannel(u rotunda.UserID) {
 	for _, partner := range d.interpretersOf(d.Interprets(u)) {
 		if !d.Muted(partner) {
-			d.emitAsNode(Event{Type: EventMuted, User: partner})
+			d.emitAsNode(EventMuted{User: partner})
 		}
 	}
+}
+
+func init() {
+	declare[EventLanguageAdded]("language_added", public)
+	declare[EventLanguageRemoved]("language_removed", public)
+	declare[EventInterpreterAssigned]("interpreter_assigned", public)
+	declare[EventInterpreterRemoved]("interpreter_removed", public|urgent)
+}
+
+// channel is the interpretation channel that an event concerns.
+type channel struct {
+	Language string `json:"language,omitempty"`
+}
+
+// EventLanguageAdded adds an interpretation channel.
+type EventLanguageAdded struct{ channel }
+
+func (e EventLanguageAdded) apply(s *State, _ Header) {
+	s.Interpretation.Languages = append(slices.Clone(s.Interpretation.Languages), e.Language)
+}
+
+// EventLanguageRemoved removes an interpretation channel.
+type EventLanguageRemoved struct{ channel }
+
+func (e EventLanguageRemoved) apply(s *State, _ Header) {
+	s.Interpretation.Languages = without(s.Interpretation.Languages, func(l string) bool { return l == e.Language })
+}
+
+// EventInterpreterAssigned assigns a user to a channel.
+type EventInterpreterAssigned struct {
+	named
+	channel
+}
+
+func (e EventInterpreterAssigned) apply(s *State, h Header) {
+	s.assign(e.User, e.Language)
+	s.endTurn(e.User, h.At)
+	s.disown(e.User)
+}
+
+// EventInterpreterRemoved ends a user's assignment.
+type EventInterpreterRemoved struct {
+	named
+	channel
+}
+
+func (e EventInterpreterRemoved) apply(s *State, _ Header) {
+	s.assign(e.User, "")
+	s.spend(e.User, rotunda.Speaker) // a bot that connects later must not claim the floor with its token
 }

@@ -21,7 +21,7 @@ func interpretedRoom(t *testing.T) (*State, func(actor string, cmd Command, want
 		}
 		for _, e := range events {
 			if s.Apply(e); s.CheckInvariants() != nil {
-				t.Fatalf("after %s: %v", e.Type, s.CheckInvariants())
+				t.Fatalf("after %s: %v", e.Type(), s.CheckInvariants())
 			}
 		}
 	}

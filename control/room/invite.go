@@ -41,23 +41,25 @@ func (c Invite) subject(*State, Actor) rotunda.UserID      { return c.User }
 func (c Accept) subject(_ *State, a Actor) rotunda.UserID  { return cmp.Or(c.User, a.User) }
 func (c Decline) subject(_ *State, a Actor) rotunda.UserID { return cmp.Or(c.User, a.User) }
 
-func (c Invite) decide(d *draft) error {
-	if d.queue.has(c.User) {
-		return Approve(c).decide(d)
+func (c Invite) decide(d *draft) error { return d.invite(c.User, "") }
+
+func (d *draft) invite(u rotunda.UserID, note string) error {
+	if d.queue.has(u) {
+		return d.approve(u, note)
 	}
 	switch {
-	case c.User == "":
+	case u == "":
 		return fmt.Errorf("user: %w: must not be empty", ErrInvalid)
-	case d.Role(c.User).OnStage():
-		return fmt.Errorf("%s is already on stage: %w", c.User, ErrConflict)
-	case d.Banned(c.User):
-		return fmt.Errorf("%s is banned: %w", c.User, ErrConflict)
-	case d.invited[c.User].Open:
+	case d.Role(u).OnStage():
+		return fmt.Errorf("%s is already on stage: %w", u, ErrConflict)
+	case d.Banned(u):
+		return fmt.Errorf("%s is banned: %w", u, ErrConflict)
+	case d.invited[u].Open:
 		return nil
 	case d.open() >= InvitationsMax:
 		return fmt.Errorf("%d invitations are already pending: %w", InvitationsMax, ErrFull)
 	}
-	d.emit(Event{Type: EventInvited, User: c.User})
+	d.emit(EventInvited{User: u, Note: note})
 	return nil
 }
 
@@ -74,13 +76,13 @@ func (c Accept) decide(d *draft) error {
 	if err := d.place(); err != nil {
 		return err
 	}
-	d.emit(Event{Type: EventAccepted, User: u, Name: sanitize.Name(d.actor.Name), SSRC: d.ssrc(u)})
+	d.emit(EventAccepted{User: u, Name: sanitize.Name(d.actor.Name), SSRC: d.ssrc(u), identity: d.actor.identity()})
 	return nil
 }
 
 func (c Decline) decide(d *draft) error {
 	if u := c.subject(d.State, d.actor); d.invited[u].Open {
-		d.emit(Event{Type: EventDeclined, User: u})
+		d.emit(EventDeclined{User: u})
 		if !d.actor.System || d.actor.Manager { // an interpreter who has not arrived yet stays assigned
 			d.removeInterpreter(u)
 		}
@@ -119,8 +121,29 @@ func (s *State) Invitations() map[rotunda.UserID]Invitation {
 	return open
 }
 
-func (s *State) applyInvited(e Event) {
-	put(&s.invited, e.User, Invitation{By: e.By, At: e.At, Open: true})
+// answered closes u's invitation, which is remembered: it allows to ask where only the invited may.
+func (s *State) answered(u rotunda.UserID) {
+	if i, ok := s.invited[u]; ok {
+		i.Open = false
+		s.invited[u] = i
+	}
+}
+
+func init() {
+	declare[EventInvited]("invited", public)
+	declare[EventAccepted]("accepted", public)
+	declare[EventDeclined]("declined", public)
+}
+
+// EventInvited invites a user to the stage.
+type EventInvited struct {
+	target
+	Note string `json:"note,omitempty"` // ByLink or empty
+}
+
+func (e EventInvited) apply(s *State, h Header) {
+	s.enterByLink(e.User, e.Note)
+	put(&s.invited, e.User, Invitation{By: h.By, At: h.At, Open: true})
 	if len(s.invited) <= InvitationsMax {
 		return
 	}
@@ -128,10 +151,26 @@ func (s *State) applyInvited(e Event) {
 	delete(s.invited, u)
 }
 
-// answered closes u's invitation, which is remembered: it allows to ask where only the invited may.
-func (s *State) answered(u rotunda.UserID) {
-	if i, ok := s.invited[u]; ok {
-		i.Open = false
-		s.invited[u] = i
-	}
+func (e EventInvited) hiddenFrom(s *State, reader rotunda.UserID) bool {
+	return !s.seesListener(reader, e.User)
+}
+
+// EventAccepted puts an invited user on stage.
+type EventAccepted struct {
+	seat
+	identity
+}
+
+func (e EventAccepted) apply(s *State, h Header) { s.enter(h, e.seat, e.identity, rotunda.Speaker) }
+
+// EventDeclined closes an invitation that was declined or revoked. A node may give the reason RoleEnded.
+type EventDeclined struct {
+	target
+	cause
+}
+
+func (e EventDeclined) apply(s *State, _ Header) { s.answered(e.User) }
+
+func (e EventDeclined) hiddenFrom(s *State, reader rotunda.UserID) bool {
+	return !s.seesListener(reader, e.User)
 }

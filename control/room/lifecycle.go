@@ -103,12 +103,18 @@ func (c Create) decide(d *draft) error {
 	if c.inherited != nil {
 		details.Policy, admission = c.inherited.policy, c.inherited.admission
 	}
-	created := Event{
-		Type: EventCreated, User: host.User, Name: sanitize.Name(host.Name), SSRC: d.ssrc(host.User), Role: rotunda.Host,
+	created := EventCreated{
+		User: host.User, Name: sanitize.Name(host.Name), SSRC: d.ssrc(host.User), Role: rotunda.Host,
 		Node: c.Node, Epoch: 1, Details: &details, Fence: c.Fence, Hitless: c.Hitless, External: external, Origin: c.Origin, Setup: c.setup(),
 	}
+	if host.User == d.actor.User {
+		created.Bot = d.actor.Bot
+		if details.StartsAt.IsZero() { // the host of a scheduled room may choose a picture until it starts
+			created.Avatar = d.actor.Avatar
+		}
+	}
 	if admission.Creator != "" { // a public room's event stays as older versions know it
-		created.Admission = &admission
+		created.Admission = admission
 	}
 	d.emit(created)
 	d.rotate("")
@@ -129,7 +135,7 @@ func at(t *time.Time) time.Time {
 func (Start) decide(d *draft) error {
 	if d.Phase == Scheduled {
 		d.renameHost()
-		d.emit(Event{Type: EventStarted})
+		d.emit(EventStarted{})
 		d.follow(d.Host) // the host may have connected backstage
 		d.rotate("")
 	}
@@ -143,27 +149,9 @@ func (c End) decide(d *draft) error {
 	}
 	if d.Phase != Ended {
 		d.answerCurrent()
-		d.emit(Event{Type: EventEnded, Reason: reason, Operator: c.Operator, Totals: c.Totals, Count: d.sampleCount(c.Heard, c.Listeners, c.Peak)})
+		d.emit(EventEnded{Reason: reason, Operator: c.Operator, Totals: c.Totals, Count: d.sampleCount(c.Heard, c.Listeners, c.Peak)})
 	}
 	return nil
-}
-
-func (s *State) applyCreated(e Event) {
-	if e.Details != nil {
-		s.Details = *e.Details
-	}
-	s.Details.Policy = s.Details.Policy.filled()
-	s.Phase, s.CreatedAt, s.Home, s.Epoch, s.given = Scheduled, e.At, e.Node, 1, 1
-	if s.Details.StartsAt.IsZero() {
-		s.Phase, s.StartedAt = Live, e.At
-	}
-	s.Fence, s.Hitless, s.External, s.Origin = e.Fence, e.Hitless, e.External, e.Origin
-	replace(&s.Admission, e.Admission)
-	if s.Setup = e.Setup; e.Setup.Attendance {
-		s.Attendance.Owner = e.User
-	}
-	s.RulesVersion = 1
-	s.enter(e, rotunda.Host)
 }
 
 // OperatorEnd records that an operator has ended a room.
@@ -172,18 +160,91 @@ type OperatorEnd struct {
 	Reason string    `json:"reason,omitempty" doc:"The operator's reason, if one was given." example:"Spam."`
 }
 
-func (s *State) applyEnded(e Event) {
+func init() {
+	declare[EventCreated]("created", public|recorded)
+	declare[EventStarted]("started", public|recorded)
+	declare[EventEnded]("ended", public|urgent|recorded)
+}
+
+// EventCreated is the first event of a room. User is its host, and Node its home.
+type EventCreated struct {
+	seat
+	identity
+	program
+	Role      rotunda.Role   `json:"role,omitempty"`
+	Details   *Details       `json:"details,omitempty"`
+	Fence     rotunda.Fence  `json:"fence,omitempty"`
+	Hitless   Hitless        `json:"hitless,omitempty"`
+	External  string         `json:"externalId,omitempty"`
+	Origin    rotunda.NodeID `json:"origin,omitempty"`
+	Admission Admission      `json:"admission,omitzero"`
+	Setup     Setup          `json:"setup,omitzero"`
+}
+
+func (e EventCreated) apply(s *State, h Header) {
+	if h.By == e.User { // otherwise a back end has named the host
+		s.trackIssue(h, InvitationLink, e.Admission.Link, "")
+	}
+	replace(&s.Details, e.Details)
+	s.Details.Policy = s.Details.Policy.filled()
+	s.Phase, s.CreatedAt = Scheduled, h.At
+	if s.Details.StartsAt.IsZero() {
+		s.Phase, s.StartedAt = Live, h.At
+	}
+	s.Home = e.Node
+	s.Epoch, s.given = 1, 1
+	s.Fence, s.Hitless = e.Fence, e.Hitless
+	s.External, s.Origin = e.External, e.Origin
+	s.Admission, s.Setup = e.Admission, e.Setup
+	if e.Setup.Attendance {
+		s.Attendance.Owner = e.User
+	}
+	s.RulesVersion = 1
+	s.enter(h, e.seat, e.identity, rotunda.Host)
+	s.promote(h, e.User, "")
+}
+
+// EventStarted takes a scheduled room live.
+type EventStarted struct{}
+
+func (EventStarted) apply(s *State, h Header) {
+	if s.Phase == Scheduled && s.Recording.On {
+		s.Recording.Title = s.Details.Title
+	}
+	s.Phase, s.StartedAt = Live, h.At
+	s.restartHold(h.At)
+}
+
+// EventEnded ends the room. A node gives a reason such as EndedEmpty.
+type EventEnded struct {
+	cause
+	statistics
+	Operator bool `json:"operator,omitempty"` // an operator has ended the room
+}
+
+func (*EventEnded) prepare(d *draft) {
+	d.removeTemporaryPolls()
+	d.returnToOwner()
+	d.withholdRecording()
+}
+
+func (e EventEnded) apply(s *State, h Header) {
+	s.cancelPreparedRecording()
+	s.endSuspension(h.At)
+	s.Details.Title, s.titles.Room = s.ownTitle(), ""
 	if e.Operator {
-		s.OperatorEnd = OperatorEnd{e.At, e.Reason}
+		s.OperatorEnd = OperatorEnd{h.At, e.Reason}
 	}
-	s.totals = s.totals.merge(e.Totals)
-	if e.Count > 0 {
-		s.applyAudienceSample(e)
-	}
-	s.Phase, s.EndedAt, s.Standby, s.Recording.On, s.Recording.Suspended = Ended, e.At, Standby{}, false, false
-	s.queue, s.invited, s.exempted, s.formers, s.HeldSince = speakerQueue{}, nil, nil, nil, time.Time{}
-	s.endTurn(s.Rotation.User, e.At)
-	s.Rotation, s.pace, s.bots, s.RaidSince = Rotation{}, pace{}, nil, time.Time{}
+	s.addStatistics(e.statistics, h.At)
+	s.Phase, s.EndedAt = Ended, h.At
+	s.Recording.On, s.Recording.Suspended = false, false
+	s.Standby = Standby{}
+	s.queue, s.invited = speakerQueue{}, nil
+	s.exempted, s.bots = nil, nil
+	s.formers = nil
+	s.HeldSince, s.RaidSince = time.Time{}, time.Time{}
+	s.endTurn(s.Rotation.User, h.At)
+	s.Rotation, s.pace = Rotation{}, pace{}
 	s.forgetNetworks()
 	for r := range s.removed.users.all {
 		if r.Temporary && r.Bar == "" {

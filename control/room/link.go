@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"time"
 
 	"rotunda"
@@ -54,14 +55,14 @@ func (c OpenLink) decide(d *draft) error {
 		return fmt.Errorf("key: %w: must be %d to %d characters long", ErrInvalid, LinkKeyMin, LinkKeyMax)
 	}
 	if p := proof(c.Key); d.Link.Proof != p {
-		d.emit(Event{Type: EventLinkOpened, Note: p})
+		d.emit(EventLinkOpened{Proof: p})
 	}
 	return nil
 }
 
 func (CloseLink) decide(d *draft) error {
 	if d.Link.Proof != "" {
-		d.emit(Event{Type: EventLinkClosed})
+		d.emit(EventLinkClosed{})
 	}
 	return nil
 }
@@ -80,12 +81,35 @@ func (c TakeLink) decide(d *draft) error {
 	case d.lapsed(maker):
 		return fmt.Errorf("the link's creator is no longer allowed to invite speakers: %w", ErrForbidden)
 	}
-	by, before := d.actor, len(d.events)
+	by := d.actor
 	d.actor = Actor{User: maker}
 	defer func() { d.actor = by }()
-	err := Invite{User: u}.decide(d)
-	for i := range d.events[before:] {
-		d.events[before+i].Note = ByLink
+	return d.invite(u, ByLink)
+}
+
+func init() {
+	declare[EventLinkOpened]("link_opened", public|recorded)
+	declare[EventLinkClosed]("link_closed", public|urgent|recorded)
+}
+
+// EventLinkOpened creates or replaces the speaker link.
+type EventLinkOpened struct {
+	Proof string `json:"note,omitempty"`
+}
+
+func (e EventLinkOpened) apply(s *State, h Header) {
+	s.replaceLink(h, SpeakerLink{h.By, h.At, e.Proof}, "")
+}
+
+// EventLinkClosed revokes the speaker link. A node gives the reason RoleEnded or ReasonBan.
+type EventLinkClosed struct{ cause }
+
+func (e EventLinkClosed) apply(s *State, h Header) { s.replaceLink(h, SpeakerLink{}, e.Reason) }
+
+func (s *State) replaceLink(h Header, next SpeakerLink, reason string) {
+	s.trackIssue(h, SpeakerLinkKey, next.Proof, reason)
+	if !slices.Contains(s.Admission.links(), s.Link.Proof) { // a retired link keeps its entrants
+		s.dropEntrants(s.Link.Proof)
 	}
-	return err
+	s.Link = next
 }

@@ -13,29 +13,6 @@ import (
 // The marks that warn of an impostor or of a banned user's return are computed for each view, so that they follow later promotions and bans.
 // They are hints: no decision depends on them.
 
-// stamp adds what is known of the users that e names at this moment: the picture and network of a user who asks or joins, and the names for
-// the moderation log.
-func (d *draft) stamp(e *Event) {
-	a := d.actor
-	switch e.Type {
-	case EventCreated:
-		if e.User == a.User && e.Details.StartsAt.IsZero() { // the host of a scheduled room may choose a picture until it starts
-			e.Avatar = a.Avatar
-		}
-	case EventRequested:
-		e.Avatar, e.Network, e.GuestSince = a.Avatar, a.Network, a.GuestSince
-	case EventAccepted, EventClaimed:
-		e.Avatar, e.Network = a.Avatar, a.Network
-	case EventMuted, EventDenied, EventRole, EventUnbanned, EventSucceeded, EventUnsilenced, EventExempted, EventUnexempted, EventTurnEnded:
-		if e.User != e.By {
-			e.Name = cmp.Or(e.Name, d.called(e.User, ""))
-		}
-	}
-	if e.By != e.User && e.Type != EventReported && d.Moderates(e.By) {
-		e.ByName = d.stage[e.By].Name
-	}
-}
-
 // Skeletons holds the result of sanitize.Skeletons, separated by line breaks. The state keeps it beside each name, because computing it
 // would take most of the time of a view.
 type Skeletons string

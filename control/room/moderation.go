@@ -67,7 +67,7 @@ func (c Warn) decide(d *draft) error {
 	}
 	n := d.warnings[c.User].Count + 1
 	name := d.called(c.User, c.Called)
-	d.emit(Event{Type: EventWarned, User: c.User, Name: name, Reason: reason, Public: c.Public, Count: n})
+	d.emit(EventWarned{User: c.User, Name: name, Reason: reason, Public: c.Public, Count: n})
 	policy := d.Details.Policy
 	if policy.WarningsMax == 0 || n < policy.WarningsMax {
 		return nil
@@ -76,17 +76,17 @@ func (c Warn) decide(d *draft) error {
 	switch {
 	case policy.Sanction != SanctionMute || !on:
 		ban := policy.Sanction == SanctionBan && d.bans() < BansMax
-		d.emit(Event{Type: EventRemoved, User: c.User, Name: name, Ban: ban, Reason: reason})
+		d.emit(EventRemoved{User: c.User, Name: name, Ban: ban, Reason: reason})
 		d.retireLinks(c.User, d.removed.of(c.User))
 	case !p.Muted:
-		d.emit(Event{Type: EventMuted, User: c.User, Reason: reason})
+		d.emit(EventMuted{User: c.User, Reason: reason})
 	}
 	return nil
 }
 
 func (c Unban) decide(d *draft) error {
 	if d.Banned(c.User) {
-		d.emit(Event{Type: EventUnbanned, User: c.User})
+		d.emit(EventUnbanned{User: c.User})
 	}
 	return nil
 }
@@ -105,12 +105,26 @@ func (c Report) decide(d *draft) error {
 	case d.reporters[d.actor.User] >= ReportedMax, d.reports >= ReportsMax:
 		return fmt.Errorf("too many reports (%d from this user, %d in total): %w", ReportedMax, ReportsMax, ErrFull)
 	}
-	d.emit(Event{Type: EventReported, User: c.User, Reason: reason, Note: note})
+	d.emit(EventReported{User: c.User, Reason: reason, Note: note})
 	return nil
 }
 
-func (s *State) applyWarned(e Event) {
-	put(&s.warnings, e.User, Warning{Count: s.warnings[e.User].Count + 1, By: e.By, At: e.At, Reason: e.Reason, Public: e.Public, Name: e.Name})
+func init() {
+	declare[EventWarned]("warned", public)
+	declare[EventUnbanned]("unbanned", public|privateName)
+	declare[EventReported]("reported", operatorOnly|recorded)
+}
+
+// EventWarned gives a user a warning.
+type EventWarned struct {
+	named
+	cause
+	Public bool `json:"public,omitempty"`
+	Count  int  `json:"count,omitempty"` // the number of the warning
+}
+
+func (e EventWarned) apply(s *State, h Header) {
+	put(&s.warnings, e.User, Warning{Count: s.warnings[e.User].Count + 1, By: h.By, At: h.At, Reason: e.Reason, Public: e.Public, Name: e.Name})
 	if len(s.warnings) <= warnedMax {
 		return
 	}
@@ -118,9 +132,32 @@ func (s *State) applyWarned(e Event) {
 	delete(s.warnings, u)
 }
 
-func (s *State) applyReported(e Event) {
+func (e EventWarned) hiddenFrom(*State, rotunda.UserID) bool { return !e.Public }
+
+// EventUnbanned lifts a user's ban.
+type EventUnbanned struct{ affected }
+
+func (e EventUnbanned) apply(s *State, h Header) {
+	if s.Phase != Scheduled {
+		s.opened.unban(e.User, h.At)
+	}
+	s.removed.drop(e.User)
+}
+
+func (e EventUnbanned) hiddenFrom(s *State, reader rotunda.UserID) bool {
+	return !s.banIsPublic(e.User) && !s.seesListener(reader, e.User)
+}
+
+// EventReported reports a user, or the room if User is empty.
+type EventReported struct {
+	target
+	cause
+	Note string `json:"note,omitempty"`
+}
+
+func (EventReported) apply(s *State, h Header) {
 	s.reports++
-	put(&s.reporters, e.By, s.reporters[e.By]+1)
+	put(&s.reporters, h.By, s.reporters[h.By]+1)
 }
 
 // Warned returns what u has been warned of; its Count is 0 where there is nothing.

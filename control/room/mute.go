@@ -35,20 +35,11 @@ func (MuteAll) subject(*State, Actor) rotunda.UserID  { return "" }
 // ErrChanged is the ErrConflict of a conditional command whose room has changed.
 var ErrChanged = fmt.Errorf("the room has changed: %w", ErrConflict)
 
-func init() {
-	declareRestriction[Mute](restriction{
-		event: EventMuted, urgent: true,
-		operation: func(c Command) string {
-			if c.(Mute).Hold {
-				return "silence"
-			}
-			return "mute"
-		},
-		applies: func(s *State, e Event, out *Event) bool {
-			out.Hold = e.Hold && e.User != s.Host && s.SSRC(e.User) != 0 && !s.voices[e.User].silenced
-			return out.Hold || !s.Muted(e.User)
-		},
-	})
+func (c Mute) operation() string {
+	if c.Hold {
+		return "silence"
+	}
+	return "mute"
 }
 
 func (c Mute) decide(d *draft) error {
@@ -64,7 +55,7 @@ func (c Mute) decide(d *draft) error {
 		return fmt.Errorf("%s is not on stage: %w", c.User, ErrConflict)
 	}
 	if !p.Muted {
-		d.emit(Event{Type: EventMuted, User: c.User, Reason: reason})
+		d.emit(EventMuted{User: c.User, Reason: reason})
 	}
 	return nil
 }
@@ -88,24 +79,11 @@ func (c Unmute) decide(d *draft) error {
 	} else if err := d.takeFloor(c.User); err != nil {
 		return err
 	}
-	d.emit(Event{Type: EventUnmuted, User: c.User})
+	d.emit(EventUnmuted{User: c.User})
 	return nil
 }
 
-func init() {
-	declareRestriction[MuteAll](restriction{
-		event: EventMutedAll, urgent: true,
-		operation: func(Command) string { return "muteAll" },
-		applies: func(s *State, e Event, out *Event) bool {
-			for _, u := range e.Users {
-				if !s.Muted(u) && !slices.Contains(out.Users, u) {
-					out.Users = append(out.Users, u)
-				}
-			}
-			return len(out.Users) > 0
-		},
-	})
-}
+func (MuteAll) operation() string { return "muteAll" }
 
 func (MuteAll) decide(d *draft) error {
 	mine := d.effective(d.actor).Rank()
@@ -119,26 +97,64 @@ func (MuteAll) decide(d *draft) error {
 		}
 	}
 	if len(users) > 0 {
-		d.emit(Event{Type: EventMutedAll, Users: users})
+		d.emit(EventMutedAll{Users: users})
 	}
 	return nil
 }
 
-// applyMicrophones applies an event that changes whether users are audible, or how loud they may be.
-func (s *State) applyMicrophones(e Event) {
-	switch e.Type {
-	case EventMutedAll:
-		for _, u := range e.Users {
-			s.change(u, func(p *Participant) { p.Muted = true })
-		}
-	case EventUnsilenced:
-		s.applyUnsilenced(e)
-	case EventExempted, EventUnexempted:
-		s.applyExemption(e.User, e.Type == EventExempted)
-	default:
-		s.change(e.User, func(p *Participant) { p.Muted = e.Type == EventMuted })
-		if e.Hold && e.User != s.Host {
-			s.setSilenced(e.User, true)
+func init() {
+	declare[EventMuted]("muted", public|privateReason|urgent)
+	declare[EventUnmuted]("unmuted", public|urgent)
+	declare[EventMutedAll]("muted_all", public|urgent)
+	declareRestriction[Mute]()
+	declareRestriction[MuteAll]()
+}
+
+// EventMuted mutes a user.
+type EventMuted struct {
+	affected
+	cause
+	Hold bool `json:"hold,omitempty"` // it also silences the user
+}
+
+func (e EventMuted) apply(s *State, _ Header) {
+	s.setMuted(e.User, true)
+	if e.Hold && e.User != s.Host {
+		s.setSilenced(e.User, true)
+	}
+}
+
+func (e EventMuted) adopt(s *State, _ Header) (Body, bool) {
+	e.Hold = e.Hold && e.User != s.Host && s.SSRC(e.User) != 0 && !s.voices[e.User].silenced
+	return e, e.Hold || !s.Muted(e.User)
+}
+
+// EventUnmuted unmutes a user.
+type EventUnmuted struct{ target }
+
+func (e EventUnmuted) apply(s *State, _ Header) { s.setMuted(e.User, false) }
+
+// EventMutedAll mutes several users.
+type EventMutedAll struct {
+	Users []rotunda.UserID `json:"users,omitempty"`
+}
+
+func (e EventMutedAll) apply(s *State, _ Header) {
+	for _, u := range e.Users {
+		s.setMuted(u, true)
+	}
+}
+
+func (e EventMutedAll) adopt(s *State, _ Header) (Body, bool) {
+	var open []rotunda.UserID
+	for _, u := range e.Users {
+		if !s.Muted(u) && !slices.Contains(open, u) {
+			open = append(open, u)
 		}
 	}
+	return EventMutedAll{open}, len(open) > 0
+}
+
+func (s *State) setMuted(u rotunda.UserID, on bool) {
+	s.change(u, func(p *Participant) { p.Muted = on })
 }

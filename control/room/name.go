@@ -33,10 +33,3 @@ func (d *draft) renameHost() {
 		d.emit(e)
 	}
 }
-
-// applyName applies the name in an event of renameHost.
-func (s *State) applyName(e Event) {
-	if e.HostName != "" {
-		s.change(s.Host, func(p *Participant) { p.Name, p.Skeletons = e.HostName, skeletonsOf(e.HostName) })
-	}
-}

@@ -62,39 +62,39 @@ func TestRestrict(t *testing.T) {
 func TestFactsAgainstTheLog(t *testing.T) {
 	at := time.Date(2026, 11, 23, 21, 0, 0, 0, time.UTC)
 	fact := func(kind EventType, u rotunda.UserID) Event {
-		return Event{ID: "f-" + string(kind) + string(u), At: at, By: "ada", Type: kind, User: u, Fact: true}
+		return Event{ID: "f-" + string(kind) + string(u), At: at, By: "ada", Fact: true, Body: bodyOf(t, `{"type":%q,"user":%q}`, kind, u)}
 	}
 	s := after(t, "ada create Talk", "bob+cohost claim", "sue+speaker claim", "ada unmute ada", "sue unmute sue", "lee request").state
 
 	// The role of host passed to whom the fact removes: muted is all that a host can be.
 	handed := s.Clone()
 	fold(handed, decided(t, handed, "ada", SetRole{"sue", rotunda.Host}))
-	over := handed.Overlay([]Event{fact(EventRemoved, "sue"), fact(EventMuted, "sue")})
+	over := handed.Overlay([]Event{fact("removed", "sue"), fact("muted", "sue")})
 	if over.Host != "sue" || !over.Muted("sue") {
 		t.Errorf("host %s, muted %v; want sue, muted", over.Host, over.Muted("sue"))
 	}
-	if events := handed.Adopt([]Event{fact(EventRemoved, "sue")}); len(events) > 0 {
+	if events := handed.Adopt([]Event{fact("removed", "sue")}); len(events) > 0 {
 		t.Errorf("a fact about the host goes into the log: %+v", events)
 	}
 	// Approved meanwhile, denied by the fact: on stage they stay, for a denial takes nothing from them.
 	approved := s.Clone()
 	fold(approved, decided(t, approved, "ada", Approve{"lee"}))
-	if over := approved.Overlay([]Event{fact(EventDenied, "lee")}); over != approved {
+	if over := approved.Overlay([]Event{fact("denied", "lee")}); over != approved {
 		t.Error("a denial reached somebody who does not ask")
 	}
 	// What gives is no fact, whoever has sealed it.
 	for _, kind := range everyEvent {
-		over := s.Overlay([]Event{{ID: "x", At: at, Type: kind, User: "lou", Role: rotunda.Host, Name: "Lou", SSRC: 7}})
-		if over.Role("lou").OnStage() || over.Host != "ada" || (over.Phase == Live) == (kind == EventEnded) {
+		over := s.Overlay([]Event{{ID: "x", At: at, Body: bodyOf(t, `{"type":%q,"user":"lou","role":"host","name":"Lou","ssrc":7}`, kind)}})
+		if over.Role("lou").OnStage() || over.Host != "ada" || (over.Phase == Live) == (kind == "ended") {
 			t.Errorf("the fact %s did something for lou", kind)
 		}
 	}
-	if over := s.Overlay([]Event{{At: at, Type: EventMuted, User: "sue"}}); over != s {
+	if over := s.Overlay([]Event{{At: at, Body: EventMuted{User: "sue"}}}); over != s {
 		t.Error("a fact without an id counts")
 	}
 	// A room that is over takes nothing more.
 	fold(s, decided(t, s, "ada", End{}))
-	if over := s.Overlay([]Event{fact(EventRemoved, "sue")}); over != s {
+	if over := s.Overlay([]Event{fact("removed", "sue")}); over != s {
 		t.Error("a fact in a room that is over")
 	}
 }

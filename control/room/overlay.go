@@ -43,13 +43,15 @@ func (s *State) Restrict(now time.Time, a Actor, cmd Command) ([]Event, error) {
 		return nil, fmt.Errorf("%s: %w", cmd.Name(), err)
 	}
 	d.events = slices.DeleteFunc(d.events, func(e Event) bool { // Adopt derives these from the end or the ban
-		return e.Type == EventRecordEdited || e.Role == rotunda.Host || e.Type == EventAdmission || e.Type == EventLinkClosed
+		return e.Is[EventRecordEdited]() || e.View().Role == rotunda.Host || e.Is[EventAdmission]() || e.Is[EventLinkClosed]()
 	})
 	for i := range d.events {
 		e := &d.events[i]
 		e.Fact = true
-		if e.Type == EventUnpublished {
-			e.Node = s.stage[e.User].Node
+		closed, closes := e.Body.(EventUnpublished)
+		if closes {
+			closed.Node = s.stage[closed.User].Node
+			e.Body = closed
 		}
 	}
 	return d.events, nil
@@ -64,62 +66,84 @@ func (s *State) Adopt(facts []Event) []Event {
 	sorted := slices.Clone(facts)
 	slices.SortStableFunc(sorted, func(a, b Event) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
 	for _, e := range sorted {
-		if e.Type == EventEnded && e.ID != "" && d.Phase != Ended && d.Seq > 0 {
-			d.adoptEnd(e)
-		}
-		if e.ID == "" || slices.Contains(d.adopted, e.ID) || d.Phase == Ended || d.Seq == 0 {
+		if e.ID == "" || d.Phase == Ended || d.Seq == 0 {
 			continue
 		}
-		fact := Event{ID: e.ID, At: e.At, By: e.By, Type: e.Type, User: e.User, Name: e.Name, ByName: e.ByName, Reason: e.Reason, Fact: true}
-		if !d.applies(e, &fact) {
-			continue
-		}
-		if len(d.events) == 0 {
-			d.State = d.State.Clone()
-		}
-		fact.Seq = d.Seq + 1
-		d.Apply(fact)
-		d.events = append(d.events, fact)
-		if fact.Ban {
-			d.adoptRetirement(fact)
+		switch b := e.Body.(type) {
+		case EventEnded:
+			d.adoptEnd(e.Header, b)
+		case offlineDecision:
+			d.adoptDecision(e.Header, b)
 		}
 	}
 	return d.events
 }
 
-// adoptEnd applies an offline end. As with any end, the recording may become private first.
-func (d *draft) adoptEnd(e Event) {
+// offlineDecision is an event that a node may decide while the log is unavailable.
+type offlineDecision interface {
+	// adopt returns the event to append for the decision, and whether it still changes the state.
+	adopt(*State, Header) (Body, bool)
+}
+
+// adoptDecision applies an offline decision unless it is obsolete. A ban also retires the links.
+func (d *draft) adoptDecision(h Header, decision offlineDecision) {
+	body, applies := decision.adopt(d.State, h)
+	if !applies || d.Adopted(h.ID) {
+		return
+	}
+	d.add(Event{Seq: d.Seq + 1, ID: h.ID, At: h.At, By: h.By, ByName: h.ByName, Fact: true, Body: body})
+	removed, _ := body.(EventRemoved)
+	if !removed.Ban {
+		return
+	}
 	first := len(d.events)
-	d.now, d.actor = e.At, Actor{System: true}
-	d.emit(Event{ID: e.ID, Type: EventEnded, Reason: e.Reason, Operator: e.Operator, Count: e.Count})
-	for i := first; i < len(d.events); i++ {
+	d.now = h.At
+	d.retireLinks(removed.User, d.removed.of(removed.User))
+	for i := range d.events[first:] {
+		d.markOffline(first+i, h.ID+"l"+strconv.Itoa(i))
+	}
+}
+
+// adoptEnd applies an offline end. As with any end, the recording may become private first.
+func (d *draft) adoptEnd(h Header, end EventEnded) {
+	first := len(d.events)
+	d.now, d.actor = h.At, Actor{System: true}
+	end.Totals = Totals{}
+	d.emit(end)
+	for i, e := range d.events[first:] {
 		suffix := "r"
-		if d.events[i].Role == rotunda.Host {
+		if e.Is[EventEnded]() {
+			suffix = ""
+		} else if e.View().Role == rotunda.Host {
 			suffix = "h"
 		}
-		d.events[i].ID, d.events[i].Fact = cmp.Or(d.events[i].ID, e.ID+suffix), true
-		d.adopt(d.events[i].ID)
+		d.markOffline(first+i, h.ID+suffix)
 	}
 }
 
-// adoptRetirement retires the links after an offline ban.
-func (d *draft) adoptRetirement(ban Event) {
-	first := len(d.events)
-	d.now = ban.At
-	d.retireLinks(ban.User, d.removed.of(ban.User))
-	for i := first; i < len(d.events); i++ {
-		d.events[i].ID, d.events[i].Fact = ban.ID+"l"+strconv.Itoa(i-first), true
-		d.adopt(d.events[i].ID)
-	}
+// markOffline turns the draft's event with the index i into an offline decision.
+func (d *draft) markOffline(i int, id string) {
+	d.events[i].ID, d.events[i].Fact = id, true
+	d.adopt(id)
 }
 
-// applies reports whether the offline decision e still changes s, and completes out, the event to append for it.
-func (s *State) applies(e Event, out *Event) bool {
-	if e.Type == EventPublished || e.Type == EventUnpublished {
-		return s.reconnectApplies(e, out)
+func init() {
+	declare[EventSettled]("settled", public)
+}
+
+// EventSettled records what no user needs to see: that the offline decision with its ID has become obsolete, an Enter, or a ReportRun.
+type EventSettled struct {
+	Entrants Entrants `json:"entrants,omitempty"`
+	Run      *Run     `json:"run,omitempty"` // see trackRuns
+	Position uint64   `json:"position,omitempty"`
+	unmixed
+}
+
+func (e EventSettled) apply(s *State, _ Header) {
+	s.addEntrants(e.Entrants)
+	if e.Reason == "unmixed" {
+		s.Recording.addOutage(Outage{At: e.Until, Since: e.From, Speakers: []rotunda.SSRC{e.SSRC}, Language: e.Language, Unmixed: true})
 	}
-	r, ok := restrictionByEvent[e.Type]
-	return ok && r.applies(s, e, out)
 }
 
 // Overlay returns the state as it stands with the facts that are not in its log: the same on every node that knows the

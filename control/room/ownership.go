@@ -62,5 +62,5 @@ func (d *draft) withholdRecording() {
 		return
 	}
 	edit.Access, edit.Shared = AccessPrivate, false
-	d.emitAsNode(Event{Type: EventRecordEdited, Edit: &edit})
+	d.emitAsNode(EventRecordEdited{Edit: edit})
 }

@@ -37,7 +37,7 @@ func cast(t *testing.T) *State {
 		}
 	}
 	for _, u := range []rotunda.UserID{"ada", "cole", "carl", "sue", "sam", "lee", "lou"} {
-		fold(s.state, []Event{{Seq: s.state.Seq + 1, Type: EventPinProposed, Pin: "p-" + PinID(u), User: u, URL: "https://example.org/" + string(u)}})
+		fold(s.state, []Event{{Seq: s.state.Seq + 1, Body: EventPinProposed{Pin: "p-" + PinID(u), User: u, URL: "https://example.org/" + string(u)}}})
 	}
 	return s.state
 }

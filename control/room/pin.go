@@ -88,7 +88,7 @@ func (s *State) Proposes(u rotunda.UserID) bool {
 }
 
 func (c ProposePin) decide(d *draft) error {
-	link, err := webLink(c.URL)
+	address, err := webLink(c.URL)
 	if err != nil {
 		return err
 	}
@@ -98,27 +98,22 @@ func (c ProposePin) decide(d *draft) error {
 	}
 	shown, waiting := d.Pins()
 	user, name := d.author()
-	if slices.ContainsFunc(append(shown, waiting...), func(p Pin) bool { return p.URL == link && p.User == user }) {
+	if slices.ContainsFunc(append(shown, waiting...), func(p Pin) bool { return p.URL == address && p.User == user }) {
 		return nil
 	}
-	e := Event{Type: EventPinProposed, Pin: PinID(fmt.Sprintf("p%d", d.pinned+1)), User: user, Name: sanitize.Name(name), URL: link, Note: note}
+	link := pinnedLink{Pin: PinID(fmt.Sprintf("p%d", d.pinned+1)), User: user, Name: sanitize.Name(name), URL: address, Note: note}
 	if d.effective(d.actor).Rank() >= rotunda.Cohost.Rank() {
-		e.Type = EventPinned
 		if len(shown) >= PinsMax {
 			return fmt.Errorf("the room already has %d pins: %w", PinsMax, ErrFull)
 		}
-	} else {
-		mine := 0
-		for _, p := range waiting {
-			if p.User == d.actor.User {
-				mine++
-			}
-		}
-		if mine >= ProposedMax || len(waiting) >= ProposalsMax {
-			return fmt.Errorf("%d proposals are pending, %d of them yours: %w", len(waiting), mine, ErrFull)
-		}
+		d.emit(EventPinned{link})
+		return nil
 	}
-	d.emit(e)
+	mine := len(without(waiting, func(p Pin) bool { return p.User != d.actor.User }))
+	if mine >= ProposedMax || len(waiting) >= ProposalsMax {
+		return fmt.Errorf("%d proposals are pending, %d of them yours: %w", len(waiting), mine, ErrFull)
+	}
+	d.emit(EventPinProposed{link})
 	return nil
 }
 
@@ -180,7 +175,7 @@ func (c ApprovePin) decide(d *draft) error {
 	case len(shown) >= PinsMax:
 		return fmt.Errorf("the room already has %d pins: %w", PinsMax, ErrFull)
 	}
-	d.emit(Event{Type: EventPinned, Pin: c.Pin, User: p.User})
+	d.emit(EventPinned{Pin: c.Pin, User: p.User})
 	return nil
 }
 
@@ -196,7 +191,7 @@ func (c MovePin) decide(d *draft) error {
 		return fmt.Errorf("place: %w: must be at least 1", ErrInvalid)
 	}
 	if place := min(c.Place, len(shown)); place != p.Place {
-		d.emit(Event{Type: EventPinMoved, Pin: c.Pin, Place: place})
+		d.emit(EventPinMoved{Pin: c.Pin, Place: place})
 	}
 	return nil
 }
@@ -206,25 +201,58 @@ func (c Unpin) decide(d *draft) error {
 		return ErrEnded
 	}
 	if _, ok := d.pins[c.Pin]; ok {
-		d.emit(Event{Type: EventUnpinned, Pin: c.Pin, User: d.pins[c.Pin].User})
+		d.emit(EventUnpinned{Pin: c.Pin, User: d.pins[c.Pin].User})
 	}
 	return nil
 }
 
-func (s *State) applyPin(e Event) {
-	p, known := s.pins[e.Pin]
-	if !known {
-		s.pinned++
-		p = Pin{ID: e.Pin, User: e.User, Name: e.Name, URL: e.URL, Note: e.Note, At: e.At, Place: int(s.pinned)}
-	}
-	if e.Type == EventPinned && !p.Approved {
-		shown, _ := s.Pins()
-		p.Approved, p.Place = true, len(shown)+1
-	}
-	put(&s.pins, e.Pin, p)
+func init() {
+	declare[EventPinProposed]("pin_proposed", 0)
+	declare[EventPinned]("pinned", public)
+	declare[EventPinMoved]("pin_moved", public)
+	declare[EventUnpinned]("unpinned", public)
 }
 
-func (s *State) applyPinMoved(e Event) {
+// pinnedLink is a pin in an event. The approval of a proposal has only Pin and User.
+type pinnedLink struct {
+	named
+	Pin  PinID  `json:"pin,omitempty"`
+	URL  string `json:"url,omitempty"`
+	Note string `json:"note,omitempty"`
+}
+
+// add puts the pin into the state as a proposal, unless it is there already.
+func (e pinnedLink) add(s *State, at time.Time) {
+	_, known := s.pins[e.Pin]
+	if !known {
+		s.pinned++
+		put(&s.pins, e.Pin, Pin{ID: e.Pin, User: e.User, Name: e.Name, URL: e.URL, Note: e.Note, At: at, Place: int(s.pinned)})
+	}
+}
+
+// EventPinProposed adds a pin that needs approval.
+type EventPinProposed struct{ pinnedLink }
+
+func (e EventPinProposed) apply(s *State, h Header) { e.add(s, h.At) }
+
+// EventPinned shows a new or proposed pin, last in the list.
+type EventPinned struct{ pinnedLink }
+
+func (e EventPinned) apply(s *State, h Header) {
+	e.add(s, h.At)
+	if !s.pins[e.Pin].Approved {
+		shown, _ := s.Pins()
+		editValue(s.pins, e.Pin, func(p *Pin) { p.Approved, p.Place = true, len(shown)+1 })
+	}
+}
+
+// EventPinMoved moves a pin in the list.
+type EventPinMoved struct {
+	Pin   PinID `json:"pin,omitempty"`
+	Place int   `json:"place,omitempty"` // from 1
+}
+
+func (e EventPinMoved) apply(s *State, _ Header) {
 	p, ok := s.pins[e.Pin]
 	if !ok || !p.Approved {
 		return
@@ -234,7 +262,13 @@ func (s *State) applyPinMoved(e Event) {
 	s.renumber(slices.Insert(shown, min(max(e.Place, 1)-1, len(shown)), p))
 }
 
-func (s *State) applyUnpinned(e Event) {
+// EventUnpinned removes a pin or a proposal.
+type EventUnpinned struct {
+	target
+	Pin PinID `json:"pin,omitempty"`
+}
+
+func (e EventUnpinned) apply(s *State, _ Header) {
 	delete(s.pins, e.Pin)
 	shown, _ := s.Pins()
 	s.renumber(shown)

@@ -146,7 +146,7 @@ func (c OpenPoll) decide(d *draft) error {
 	if p.Live {
 		p.Counts = make([]int, len(p.Options))
 	}
-	d.emit(Event{Type: EventPollOpened, Poll: &p})
+	d.emit(EventPollOpened{Poll: p})
 	return nil
 }
 
@@ -174,7 +174,7 @@ func (c CountPoll) decide(d *draft) error {
 	if !p.Live {
 		t.Counts = nil
 	}
-	d.emit(Event{Type: EventPollCounted, PollTotals: t})
+	d.emit(EventPollCounted{PollTotals: *t})
 	return nil
 }
 
@@ -185,7 +185,7 @@ func (c ClosePoll) decide(d *draft) error {
 	}
 	t, err := CountPoll(c).totals(p)
 	if err == nil {
-		d.emit(Event{Type: EventPollClosed, PollTotals: t})
+		d.emit(EventPollClosed{PollTotals: *t})
 	}
 	return err
 }
@@ -195,38 +195,81 @@ func (HidePoll) decide(d *draft) error {
 		return errPollOpen
 	}
 	if d.Polls.Shown != 0 {
-		d.emit(Event{Type: EventPollHidden})
+		d.emit(EventPollHidden{})
 	}
 	return nil
 }
 
 func (c RemovePoll) decide(d *draft) error {
 	if d.Polls.index(c.ID) >= 0 {
-		d.emit(Event{Type: EventPollRemoved, PollTotals: &PollTotals{ID: c.ID}})
+		d.emit(EventPollRemoved{PollTotals: PollTotals{ID: c.ID}})
 	}
 	return nil
 }
 
-func (s *State) applyPoll(e Event) {
-	var t PollTotals
-	replace(&t, e.PollTotals)
-	polls := &s.Polls
-	switch i := polls.index(t.ID); {
-	case e.Type == EventPollOpened && e.Poll != nil:
-		polls.All, polls.Shown, polls.Last = append(slices.Clip(polls.All), *e.Poll), e.Poll.ID, e.Poll.ID
-	case e.Type == EventPollHidden:
-		polls.Shown = 0
-	case i < 0:
-	case e.Type == EventPollRemoved:
-		if polls.All = slices.Concat(polls.All[:i], polls.All[i+1:]); polls.Shown == t.ID {
-			polls.Shown = 0
-		}
-	default:
-		polls.All, polls.CountedAt = slices.Clone(polls.All), e.At
-		p := &polls.All[i]
-		if p.Votes, p.Counts = t.Votes, t.Counts; e.Type == EventPollClosed {
-			p.ClosedAt = e.At
-		}
+func init() {
+	declare[EventPollOpened]("poll_opened", public)
+	declare[EventPollCounted]("poll_counted", public)
+	declare[EventPollClosed]("poll_closed", public)
+	declare[EventPollHidden]("poll_hidden", public)
+	declare[EventPollRemoved]("poll_removed", public)
+}
+
+// ofPoll is the poll that an event concerns.
+type ofPoll struct {
+	PollTotals PollTotals `json:"pollTotals"`
+}
+
+// EventPollOpened adds a poll and makes it the current one.
+type EventPollOpened struct {
+	Poll Poll `json:"poll"`
+}
+
+func (e EventPollOpened) apply(s *State, h Header) {
+	p := &s.Polls
+	if s.Temporary(h.By) {
+		p.Temporary = append(slices.Clip(p.Temporary), e.Poll.ID)
+	}
+	p.All = append(slices.Clip(p.All), e.Poll)
+	p.Shown, p.Last = e.Poll.ID, e.Poll.ID
+}
+
+// EventPollCounted updates the totals of a poll. It has no counts if they are hidden.
+type EventPollCounted struct{ ofPoll }
+
+func (e EventPollCounted) apply(s *State, h Header) { s.Polls.count(e.PollTotals, h.At, false) }
+
+// EventPollClosed records a poll's final counts.
+type EventPollClosed struct{ ofPoll }
+
+func (e EventPollClosed) apply(s *State, h Header) { s.Polls.count(e.PollTotals, h.At, true) }
+
+// EventPollHidden leaves the room without a current poll.
+type EventPollHidden struct{}
+
+func (EventPollHidden) apply(s *State, _ Header) { s.Polls.Shown = 0 }
+
+// EventPollRemoved deletes a poll, of which it has only the ID.
+type EventPollRemoved struct{ ofPoll }
+
+func (e EventPollRemoved) apply(s *State, _ Header) {
+	p, id := &s.Polls, e.PollTotals.ID
+	p.Temporary = without(p.Temporary, func(other PollID) bool { return other == id })
+	p.All = without(p.All, func(other Poll) bool { return other.ID == id })
+	if p.Shown == id {
+		p.Shown = 0
+	}
+}
+
+func (p *Polls) count(t PollTotals, at time.Time, final bool) {
+	i := p.index(t.ID)
+	if i < 0 {
+		return
+	}
+	p.All, p.CountedAt = slices.Clone(p.All), at
+	p.All[i].Votes, p.All[i].Counts = t.Votes, t.Counts
+	if final {
+		p.All[i].ClosedAt = at
 	}
 }
 

@@ -58,7 +58,7 @@ func (c Present) decide(d *draft) error {
 	}
 	p, ok := d.stage[c.User]
 	if ok && d.Phase != Ended && !slices.Contains(p.Nodes, c.Node) && len(p.Nodes) < nodesMax {
-		d.emit(Event{Type: EventPresent, User: c.User, Node: c.Node, Edge: c.Edge})
+		d.emit(EventPresent{User: c.User, Node: c.Node, Edge: c.Edge})
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ func (c Absent) decide(d *draft) error {
 	}
 	p, ok := d.stage[c.User]
 	if ok && d.Phase != Ended && (slices.Contains(p.Nodes, c.Node) || !p.heardOf()) {
-		d.emit(Event{Type: EventAbsent, User: c.User, Node: c.Node})
+		d.emit(EventAbsent{User: c.User, Node: c.Node})
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (c Restart) decide(d *draft) error {
 		return err
 	}
 	if d.Phase == Live && d.Home == c.Node {
-		d.emit(Event{Type: EventHomed, Node: c.Node, Epoch: d.nextEpoch()})
+		d.emit(EventHomed{Node: c.Node, Epoch: d.nextEpoch()})
 	}
 	d.standDown(c.Node)
 	return nil
@@ -94,9 +94,9 @@ func (c Lost) decide(d *draft) error {
 		return nil
 	}
 	if d.Standby.Node != "" {
-		d.emit(Event{Type: EventHomed, Node: d.Standby.Node, Epoch: d.Standby.Epoch})
+		d.emit(EventHomed{Node: d.Standby.Node, Epoch: d.Standby.Epoch})
 	} else if node, ok := d.refuge(); ok {
-		d.emit(Event{Type: EventHomed, Node: node, Epoch: d.nextEpoch()})
+		d.emit(EventHomed{Node: node, Epoch: d.nextEpoch()})
 	}
 	return nil
 }
@@ -126,23 +126,56 @@ func (d *draft) gone(node rotunda.NodeID) error {
 	d.disconnectBots(node)
 	for _, p := range d.stage {
 		if p.Live && p.Node == node || slices.Contains(p.Nodes, node) {
-			d.emit(Event{Type: EventGone, Node: node})
+			d.emit(EventGone{Node: node})
 			return nil
 		}
 	}
 	return nil
 }
 
-func (s *State) applyGone(e Event) {
+func init() {
+	declare[EventPresent]("present", public)
+	declare[EventAbsent]("absent", public)
+	declare[EventGone]("gone", public)
+}
+
+// connection is a user's session at a node.
+type connection struct {
+	target
+	atNode
+	Edge bool `json:"edge,omitempty"` // Node is an edge
+}
+
+// EventPresent records that a user on stage is connected to a node.
+type EventPresent struct{ connection }
+
+func (e EventPresent) apply(s *State, _ Header) {
+	s.noteEdge(e.connection)
+	s.connect(e.User, e.Node)
+}
+
+// EventAbsent records that a user on stage has disconnected from a node. Without a node, they have never connected.
+type EventAbsent struct {
+	target
+	atNode
+}
+
+func (e EventAbsent) apply(s *State, h Header) { s.disconnect(e.User, e.Node, h.At) }
+
+// EventGone ends all sessions at a node.
+type EventGone struct{ atNode }
+
+func (e EventGone) apply(s *State, h Header) {
+	s.trackOutage(h.At, func(p *Participant) bool { return p.Node == e.Node })
 	for u := range s.stage {
 		s.change(u, func(p *Participant) { p.Live = p.Live && p.Node != e.Node })
 		if slices.Contains(s.stage[u].Nodes, e.Node) {
-			s.applyAbsent(u, e)
+			s.disconnect(u, e.Node, h.At)
 		}
 	}
 }
 
-func (s *State) applyPresent(u rotunda.UserID, node rotunda.NodeID) {
+func (s *State) connect(u rotunda.UserID, node rotunda.NodeID) {
 	s.change(u, func(p *Participant) {
 		if i, known := slices.BinarySearch(p.Nodes, node); !known && len(p.Nodes) < nodesMax {
 			p.Nodes = slices.Insert(slices.Clone(p.Nodes), i, node)
@@ -154,13 +187,13 @@ func (s *State) applyPresent(u rotunda.UserID, node rotunda.NodeID) {
 	}
 }
 
-func (s *State) applyAbsent(u rotunda.UserID, e Event) {
+func (s *State) disconnect(u rotunda.UserID, node rotunda.NodeID, at time.Time) {
 	s.change(u, func(p *Participant) {
-		if i, known := slices.BinarySearch(p.Nodes, e.Node); known {
+		if i, known := slices.BinarySearch(p.Nodes, node); known {
 			p.Nodes = slices.Delete(slices.Clone(p.Nodes), i, i+1)
 		}
 		if !p.Here() && p.Away.IsZero() {
-			p.Nodes, p.Away = nil, e.At
+			p.Nodes, p.Away = nil, at
 		}
 	})
 }

@@ -30,29 +30,29 @@ func TestAudience(t *testing.T) {
 	s := after(t, "ada create Talk", "bob+cohost claim", "sue+speaker claim", "sam+speaker claim").state
 	const whole, bare, nothing = "whole", "without the reason", "nothing"
 	for _, c := range []struct {
-		event                              Event
+		body                               Body
 		person, actor, cohost, host, other string
 	}{
-		{Event{Type: EventWarned, Public: true, Reason: "r"}, whole, whole, whole, whole, whole},
-		{Event{Type: EventWarned, Reason: "r"}, whole, whole, whole, whole, nothing},
-		{Event{Type: EventPinProposed, URL: "u"}, whole, whole, whole, whole, nothing},
-		{Event{Type: EventReported, Reason: "r", Note: "n"}, nothing, nothing, nothing, nothing, nothing},
-		{Event{Type: EventRemoved, Ban: true, Reason: "r"}, whole, whole, whole, whole, bare},
-		{Event{Type: EventDenied, Reason: "r"}, whole, whole, whole, whole, bare},
-		{Event{Type: EventEnded, Reason: "r"}, whole, whole, whole, whole, whole},
-		{Event{Type: EventRole, Role: rotunda.Cohost}, whole, whole, whole, whole, whole},
+		{EventWarned{User: "sue", Public: true, Reason: "r"}, whole, whole, whole, whole, whole},
+		{EventWarned{User: "sue", Reason: "r"}, whole, whole, whole, whole, nothing},
+		{EventPinProposed{User: "sue", URL: "u"}, whole, whole, whole, whole, nothing},
+		{EventReported{User: "sue", Reason: "r", Note: "n"}, nothing, nothing, nothing, nothing, nothing},
+		{EventRemoved{User: "sue", Ban: true, Reason: "r"}, whole, whole, whole, whole, bare},
+		{EventDenied{User: "sue", Reason: "r"}, whole, whole, whole, whole, bare},
+		{EventEnded{Reason: "r"}, whole, whole, whole, whole, whole},
+		{EventRole{User: "sue", Role: rotunda.Cohost}, whole, whole, whole, whole, whole},
 	} {
-		c.event.Seq, c.event.At, c.event.User, c.event.By = 9, time.Unix(1e9, 0), "sue", "eve"
+		e := Event{Seq: 9, At: time.Unix(1e9, 0), By: "eve", Body: c.body}
 		for u, want := range map[rotunda.UserID]string{"sue": c.person, "eve": c.actor, "bob": c.cohost, "ada": c.host, "sam": c.other, "lou": c.other, "": c.other} {
-			expected := c.event
+			expected := e.View()
 			switch want {
 			case bare:
 				expected.Reason = ""
 			case nothing:
-				expected = Event{Seq: 9, At: c.event.At, Type: EventWithheld}
+				expected = ViewEvent{Seq: 9, At: e.At, Type: EventWithheld}
 			}
-			if diff := cmp.Diff(expected, c.event.For(s, u)); diff != "" {
-				t.Errorf("%s for %q, want %s:\n%s", c.event.Type, u, want, diff)
+			if diff := cmp.Diff(expected, e.For(s, u), cmp.AllowUnexported(EventFields{}, named{})); diff != "" {
+				t.Errorf("%s for %q, want %s:\n%s", e.Type(), u, want, diff)
 			}
 		}
 	}

@@ -36,7 +36,7 @@ func (c Unpublish) subject(_ *State, a Actor) rotunda.UserID {
 }
 
 func (c Publish) decide(d *draft) error {
-	if err := c.open(d); err != nil {
+	if err := c.open(d, ""); err != nil {
 		return err
 	}
 	d.follow(d.actor.User)
@@ -44,7 +44,7 @@ func (c Publish) decide(d *draft) error {
 }
 
 // open assigns the next epoch to the actor's new session.
-func (c Publish) open(d *draft) error {
+func (c Publish) open(d *draft, previous rotunda.NodeID) error {
 	if err := c.Node.Valid(); err != nil {
 		return fmt.Errorf("node: %w: %v", ErrInvalid, err)
 	}
@@ -56,9 +56,12 @@ func (c Publish) open(d *draft) error {
 		return err
 	}
 	moves := d.stage[u].Live || c.Resumes != 0 // to another node, say: that is no entry
-	d.emit(Event{Type: EventPublished, User: u, Node: c.Node, Edge: c.Edge, Epoch: d.nextMicEpoch(u), Device: c.Device.ID, Counted: c.Counted, Session: c.Session})
+	d.emit(EventPublished{
+		User: u, Node: c.Node, Edge: c.Edge, Epoch: d.nextMicEpoch(u), Device: c.Device.ID, Counted: c.Counted, Session: c.Session,
+		Bot: d.actor.Bot || d.bots[u].Nodes[c.Node] != BotDisconnected, Previous: previous,
+	})
 	if d.Details.Policy.MuteOnEntry && !moves && !d.Muted(u) {
-		d.emitAsNode(Event{Type: EventMuted, User: u})
+		d.emitAsNode(EventMuted{User: u})
 	}
 	return nil
 }
@@ -69,7 +72,7 @@ const unpublishedLost = "lost"
 func (c Unpublish) decide(d *draft) error {
 	u := c.subject(d.State, d.actor)
 	if p := d.stage[u]; p.Live && p.Epoch == c.Epoch && (c.Node == "" || c.Node == p.Node) {
-		e := Event{Type: EventUnpublished, User: u, Epoch: c.Epoch}
+		e := EventUnpublished{User: u, Epoch: c.Epoch}
 		if c.Lost {
 			e.Reason = unpublishedLost
 		}
@@ -78,23 +81,68 @@ func (c Unpublish) decide(d *draft) error {
 	return nil
 }
 
-func (s *State) applyPublished(e Event) {
+func init() {
+	declare[EventPublished]("published", public|urgent)
+	declare[EventUnpublished]("unpublished", public)
+}
+
+// EventPublished opens a microphone session. Both sides of a partition may assign the same epoch, so a session is identified by its epoch
+// and its node. An offline decision applies only to the session that it was made for, so in a conflict the side with the control log wins.
+type EventPublished struct {
+	connection
+	Epoch    rotunda.Epoch   `json:"epoch,omitempty"`
+	Device   string          `json:"device,omitempty"` // Device.ID
+	Bot      bool            `json:"bot,omitempty"`
+	Counted  bool            `json:"counted,omitempty"`
+	Session  rotunda.Session `json:"session,omitempty"`
+	Previous rotunda.NodeID  `json:"note,omitempty"` // the node of the previous session, in an offline decision
+}
+
+func (e EventPublished) apply(s *State, h Header) {
+	s.trackOutage(h.At, func(p *Participant) bool {
+		p.Live = p.Live || h.At.Sub(p.Lost) < time.Minute
+		return p.User == e.User
+	})
 	v := s.voices[e.User]
 	v.epoch, v.device = e.Epoch, e.Device
-	if !e.Fact { // an offline decision does not record whether the user is a bot
+	if !h.Fact { // an offline decision does not record whether the user is a bot
 		v.bot = e.Bot
 	}
 	put(&s.voices, e.User, v)
+	s.noteEdge(e.connection)
 	s.change(e.User, func(p *Participant) {
-		p.Live, p.Node, p.Epoch, p.Session, p.Lost, p.Counted = true, e.Node, e.Epoch, e.Session, time.Time{}, e.Counted
+		p.Live, p.Lost = true, time.Time{}
+		p.Node, p.Epoch = e.Node, e.Epoch
+		p.Session, p.Counted = e.Session, e.Counted
 	})
-	s.applyPresent(e.User, e.Node)
+	s.connect(e.User, e.Node)
 }
 
-func (s *State) applyUnpublished(e Event) {
+func (e EventPublished) adopt(s *State, _ Header) (Body, bool) {
+	p := s.stage[e.User]
+	follows := e.Epoch == p.Epoch+1 && e.Previous == p.Node
+	e.Bot, e.Previous = false, ""
+	return e, follows && s.Phase == Live && s.CanSpeak(e.User) && e.Node.Valid() == nil
+}
+
+// EventUnpublished closes a microphone session. Only an offline decision names its node.
+type EventUnpublished struct {
+	target
+	atNode
+	cause
+	Epoch rotunda.Epoch `json:"epoch,omitempty"`
+}
+
+func (e EventUnpublished) apply(s *State, h Header) {
 	s.change(e.User, func(p *Participant) {
-		if p.Live = p.Live && p.Epoch != e.Epoch; !p.Live && e.Reason == unpublishedLost {
-			p.Lost = e.At
+		p.Live = p.Live && p.Epoch != e.Epoch
+		if !p.Live && e.Reason == unpublishedLost {
+			p.Lost = h.At
 		}
 	})
+}
+
+func (e EventUnpublished) adopt(s *State, _ Header) (Body, bool) {
+	p := s.stage[e.User]
+	return e, p.Live && p.Epoch == e.Epoch && p.Node == e.Node && s.CanSpeak(e.User) && e.Node.Valid() == nil
 }

@@ -129,14 +129,14 @@ func (c ShowQuestion) decide(d *draft) error {
 	q, err := d.liveQuestion(c.Question)
 	if err == nil && q.ID != d.Questions.Current.ID {
 		d.answerCurrent()
-		d.emit(Event{Type: EventQuestionShown, Question: &q})
+		d.emit(EventQuestionShown{Question: q})
 	}
 	return err
 }
 
 func (HideQuestion) decide(d *draft) error {
 	if d.Questions.Current.ID != "" {
-		d.emit(Event{Type: EventQuestionHidden})
+		d.emit(EventQuestionHidden{})
 	}
 	return nil
 }
@@ -173,32 +173,64 @@ func (d *draft) answer(q Question) {
 		q.Text = sanitize.Clean(string(title[:ChapterTitleMax-1]), false) + "…"
 	}
 	q.Name = ""
-	d.emit(Event{Type: EventQuestionAnswered, Question: &q})
+	d.emit(EventQuestionAnswered{Question: q})
 }
 
 func (c RemoveQuestion) decide(d *draft) error {
 	if c.Always || slices.Contains(d.Questions.IDs(), c.ID) {
-		d.emit(Event{Type: EventQuestionRemoved, Question: &Question{ID: c.ID}})
+		d.emit(EventQuestionRemoved{Question: Question{ID: c.ID}})
 	}
 	return nil
 }
 
-func (s *State) applyQuestion(e Event) {
-	var q Question
-	replace(&q, e.Question)
-	w := &s.Questions
-	if e.Type == EventQuestionHidden || w.Current.ID == q.ID {
-		w.Current = Question{}
+func init() {
+	declare[EventQuestionShown]("question_shown", public)
+	declare[EventQuestionHidden]("question_hidden", public)
+	declare[EventQuestionAnswered]("question_answered", public)
+	declare[EventQuestionRemoved]("question_removed", public)
+}
+
+// ofQuestion is the question that an event concerns.
+type ofQuestion struct {
+	Question Question `json:"question"`
+}
+
+// EventQuestionShown makes a question the current one.
+type EventQuestionShown struct{ ofQuestion }
+
+func (e EventQuestionShown) apply(s *State, h Header) {
+	s.Questions.Current, s.Questions.Temporary = e.Question, s.Temporary(h.By)
+}
+
+// EventQuestionHidden leaves the room without a current question.
+type EventQuestionHidden struct{}
+
+func (EventQuestionHidden) apply(s *State, _ Header) { s.Questions.Current = Question{} }
+
+// EventQuestionAnswered marks a question as answered. The question's text and time are the title and the start of its chapter.
+type EventQuestionAnswered struct{ ofQuestion }
+
+func (e EventQuestionAnswered) apply(s *State, _ Header) {
+	q, w := e.Question, &s.Questions
+	w.hide(q.ID)
+	w.LastAnswered = q.ID
+	if q.Text != "" && len(w.Answered) < ChaptersMax && !w.answered(q.ID) {
+		w.Answered = append(slices.Clip(w.Answered), q)
 	}
-	switch e.Type {
-	case EventQuestionShown:
-		w.Current = q
-	case EventQuestionAnswered:
-		if w.LastAnswered = q.ID; q.Text != "" && len(w.Answered) < ChaptersMax && !w.answered(q.ID) {
-			w.Answered = append(slices.Clip(w.Answered), q)
-		}
-	case EventQuestionRemoved:
-		s.removeChapterOf(q.ID)
+}
+
+// EventQuestionRemoved deletes a question, of which it has only the ID.
+type EventQuestionRemoved struct{ ofQuestion }
+
+func (e EventQuestionRemoved) apply(s *State, _ Header) {
+	s.Questions.hide(e.Question.ID)
+	s.removeChapterOf(e.Question.ID)
+}
+
+// hide hides a question if it is the current one.
+func (w *WrittenQuestions) hide(id QuestionID) {
+	if w.Current.ID == id {
+		w.Current = Question{}
 	}
 }
 

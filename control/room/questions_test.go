@@ -82,8 +82,9 @@ func TestPolls(t *testing.T) {
 	p.do(ada, OpenPoll{Text: "Hidden?", Options: two}, nil)
 	p.do(ada, OpenPoll{Text: "Another?", Options: two}, ErrConflict)
 	p.do(ada, HidePoll{}, ErrConflict)
-	if events := p.do(node, CountPoll{1, []int{3, 4}}, nil); events[0].PollTotals.Counts != nil || p.s.View().Poll.Counts != nil || p.s.View().Poll.Votes != 7 {
-		t.Errorf("hidden results: the event has %+v, and the view %+v", events[0].PollTotals, p.s.View().Poll)
+	totals := p.do(node, CountPoll{1, []int{3, 4}}, nil)[0].Body.(EventPollCounted).PollTotals
+	if totals.Counts != nil || p.s.View().Poll.Counts != nil || p.s.View().Poll.Votes != 7 {
+		t.Errorf("hidden results: the event has %+v, and the view %+v", totals, p.s.View().Poll)
 	}
 	if events, _ := p.s.Decide(p.now.Add(PollCountInterval-time.Millisecond), node, CountPoll{1, []int{9, 9}}); len(events) > 0 {
 		t.Error("the totals were updated within PollCountInterval")

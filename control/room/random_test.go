@@ -94,7 +94,7 @@ func TestRandomRooms(t *testing.T) {
 			for _, e := range events {
 				was := s.Epoch
 				s.Apply(e)
-				happened[e.Type]++
+				happened[e.Type()]++
 				if err := errors.Join(s.CheckInvariants(), owners.check(s, was), checkWait(s, now)); err != nil {
 					t.Fatalf("seed %d: %+v by %+v: after %+v: %v", seed, cmd, actor, e, err)
 				}
@@ -158,11 +158,11 @@ func checkWait(s *State, now time.Time) error {
 
 // everyEvent lists the types of events, for tests that want to have seen each.
 var everyEvent = []EventType{
-	EventCreated, EventStarted, EventEnded, EventErased, EventEdited, EventRefreshed, EventLocked, EventUnlocked, EventRequested, EventWithdrawn,
-	EventApproved, EventDenied, EventDeniedAll, EventLinkOpened, EventLinkClosed, EventInvited, EventAccepted, EventDeclined, EventRole, EventClaimed, EventSucceeded, EventMuted,
-	EventUnmuted, EventMutedAll, EventWarned, EventRemoved, EventUnbanned, EventReported, EventPublished, EventUnpublished, EventHomed, EventStandby,
-	EventPresent, EventAbsent, EventGone, EventHeld, EventSpoke, EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRotationStarted,
-	EventRotationStopped, EventTurn, EventTurnWarned, EventTurnExtended, EventTurnEnded,
+	"created", "started", "ended", "erased", "edited", "refreshed", "locked", "unlocked", "requested", "withdrawn",
+	"approved", "denied", "denied_all", "link_opened", "link_closed", "invited", "accepted", "declined", "role", "claimed", "succeeded", "muted",
+	"unmuted", "muted_all", "warned", "removed", "unbanned", "reported", "published", "unpublished", "homed", "standby",
+	"present", "absent", "gone", "held", "spoke", "pin_proposed", "pinned", "pin_moved", "unpinned", "rotation_started",
+	"rotation_stopped", "turn", "turn_warned", "turn_extended", "turn_ended",
 }
 
 // Two futures of one state do not touch each other, nor the state.
@@ -181,7 +181,7 @@ func TestForksShareNothing(t *testing.T) {
 				if events, err := s.Decide(now, actor, cmd); err == nil {
 					fold(s, events)
 				}
-				fold(s, s.Adopt([]Event{{ID: fmt.Sprint("f", seed, i, d(1000)), At: now, Type: EventMuted, User: d.user()}}))
+				fold(s, s.Adopt([]Event{{ID: fmt.Sprint("f", seed, i, d(1000)), At: now, Body: EventMuted{User: d.user()}}}))
 			}
 			return encoded(t, s)
 		}
@@ -262,7 +262,7 @@ func TestRandomFacts(t *testing.T) {
 		}
 		for _, e := range facts { // what has changed nothing is settled by name, as the log does (control.settling)
 			if !s.Adopted(e.ID) {
-				fold(s, []Event{{Seq: s.Seq + 1, ID: e.ID, At: e.At, Type: EventSettled, Fact: true}})
+				fold(s, []Event{{Seq: s.Seq + 1, ID: e.ID, At: e.At, Fact: true, Body: EventSettled{}}})
 			}
 		}
 		grow(30) // people unmute, are let in again, …

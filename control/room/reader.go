@@ -22,19 +22,6 @@ func (s *State) seesListener(reader, u rotunda.UserID) bool {
 // banIsPublic reports whether everyone may learn of u's ban, because u has been on stage.
 func (s *State) banIsPublic(u rotunda.UserID) bool { return s.SSRC(u) != 0 }
 
-// hides reports whether an event would show an invitation, an exemption or a ban to a reader who may not see it.
-func (s *State) hides(e Event, reader rotunda.UserID) bool {
-	switch e.Type {
-	case EventInvited, EventDeclined:
-		return !s.seesListener(reader, e.User)
-	case EventExempted, EventUnexempted:
-		return !s.Role(e.User).OnStage() && !s.seesListener(reader, e.User)
-	case EventRemoved, EventUnbanned:
-		return (e.Type == EventUnbanned || s.Banned(e.User)) && !s.banIsPublic(e.User) && !s.seesListener(reader, e.User)
-	}
-	return false
-}
-
 // Limits on how many requests a view lists from the front of the queue. The reader's own request is listed in addition.
 const (
 	ListedMax      = 500 // in a full view
@@ -52,7 +39,13 @@ type ViewQueue struct {
 
 // ChangesOnlyQueue reports whether e changes at most the speaker queue, that is, the [ViewQueue] part of a view.
 func (e Event) ChangesOnlyQueue() bool {
-	return e.Type == EventRequested || e.Type == EventWithdrawn || e.Type == EventSettled && len(e.Entrants) > 0
+	switch b := e.Body.(type) {
+	case EventRequested, EventWithdrawn:
+		return true
+	case EventSettled:
+		return len(b.Entrants) > 0
+	}
+	return false
 }
 
 func (s *State) listed(r Reader) int {
@@ -98,11 +91,11 @@ func (s *State) viewQueue(r Reader, n int) ViewQueue {
 // [Event.ChangesOnlyQueue], and the argument after must be the result of applying e to s. The result seen is false if r
 // sees no change other than the queue's length.
 func (s *State) QueueStep(e Event, after *State, r Reader) (was, is ViewQueue, seen bool) {
-	place := s.QueuePosition(e.User)
-	if e.Type == EventRequested {
+	place := s.QueuePosition(e.User())
+	if e.Is[EventRequested]() {
 		place = after.queue.n
 	}
-	if e.Type == EventSettled || e.User != r.User && place > s.listed(r) {
+	if e.Is[EventSettled]() || e.User() != r.User && place > s.listed(r) {
 		return ViewQueue{Seq: s.Seq, Queue: s.Wait()}, ViewQueue{Seq: after.Seq, Queue: after.Wait()}, false
 	}
 	return s.queueFor(r), after.queueFor(r), true

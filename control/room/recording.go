@@ -140,7 +140,7 @@ func (s *State) Consents() map[rotunda.UserID]Consent { return s.agreed }
 func (Record) decide(d *draft) error {
 	if !d.Recording.On {
 		owner, _ := d.RecordingOwner()
-		d.emit(Event{Type: EventRecording, Owner: owner})
+		d.emit(EventRecording{Owner: owner})
 	}
 	if d.actor.Manager {
 		return nil
@@ -150,23 +150,14 @@ func (Record) decide(d *draft) error {
 
 func (StopRecording) decide(d *draft) error {
 	if d.Recording.On || d.Recording.Suspended {
-		d.emit(Event{Type: EventRecordingStopped})
+		d.emit(EventRecordingStopped{})
 	}
 	return nil
 }
 
-func init() {
-	declareRestriction[SuspendRecording](restriction{
-		event: EventRecordingStopped, urgent: true, recorded: true,
-		applies: func(s *State, e Event, _ *Event) bool {
-			return e.Reason == ReasonStorage && s.Recording.On && s.Phase == Live
-		},
-	})
-}
-
 func (SuspendRecording) decide(d *draft) error {
 	if d.Recording.On && d.Phase == Live {
-		d.emit(Event{Type: EventRecordingStopped, Reason: ReasonStorage})
+		d.emit(EventRecordingStopped{Reason: ReasonStorage})
 	}
 	return nil
 }
@@ -174,7 +165,7 @@ func (SuspendRecording) decide(d *draft) error {
 func (ResumeRecording) decide(d *draft) error {
 	if d.Recording.Suspended {
 		owner, _ := d.RecordingOwner()
-		d.emit(Event{Type: EventRecording, Owner: owner, Reason: ReasonStorage})
+		d.emit(EventRecording{Owner: owner, Reason: ReasonStorage})
 	}
 	return nil
 }
@@ -184,7 +175,7 @@ func (DeleteRecording) decide(d *draft) error {
 	case d.Phase != Ended:
 		return fmt.Errorf("the recording can be deleted only after the room has ended: %w", ErrConflict)
 	case !d.Recording.Since.IsZero():
-		d.emit(Event{Type: EventRecordDropped})
+		d.emit(EventRecordDropped{})
 	}
 	return nil
 }
@@ -196,7 +187,7 @@ func (c AddRecordingCopy) decide(d *draft) error {
 	case d.Recording.Since.IsZero():
 		return fmt.Errorf("nothing was recorded: %w", ErrConflict)
 	case !slices.Contains(d.Recording.Nodes, c.Node):
-		d.emit(Event{Type: EventRecordKept, Node: c.Node})
+		d.emit(EventRecordKept{Node: c.Node})
 	}
 	return nil
 }
@@ -212,13 +203,13 @@ func (c GiveConsent) decide(d *draft) error {
 	case len(d.agreed) >= voicesMax && !d.HasConsented(u):
 		return fmt.Errorf("%d users have already consented: %w", voicesMax, ErrFull)
 	}
-	d.emit(Event{Type: EventRecordAgreed, User: u, Name: d.actor.Name, Count: version, Keep: Seconds((d.actor.RecordingKeep + time.Second - 1) / time.Second)})
+	d.emit(EventRecordAgreed{User: u, Name: d.actor.Name, Count: version, Keep: Seconds((d.actor.RecordingKeep + time.Second - 1) / time.Second)})
 	return nil
 }
 
 func (c WithdrawConsent) decide(d *draft) error {
 	if u := c.subject(d.State, d.actor); d.HasConsented(u) {
-		e := Event{Type: EventRecordRefused, User: u}
+		e := EventRecordRefused{User: u}
 		if d.actor.System {
 			e.WithdrawnAt = c.At.UTC()
 		}
@@ -227,50 +218,108 @@ func (c WithdrawConsent) decide(d *draft) error {
 	return nil
 }
 
-func (s *State) applyRecording(e Event) {
-	switch e.Type {
-	case EventRecording, EventRecordingStopped:
-		if s.Recording.Since.IsZero() {
-			s.Recording.Title, s.Recording.Owner = s.Details.Title, cmp.Or(e.Owner, e.By)
-			s.Recording.OwnerName = s.stage[s.Recording.Owner].Name
-		}
-		if e.Type == EventRecording && !s.Recording.Suspended {
-			s.Recording.Announced = e.At
-		}
-		s.Recording.On, s.Recording.Since = e.Type == EventRecording, e.At
-		s.Recording.Suspended = !s.Recording.On && e.Reason == ReasonStorage
-		s.addRecorders()
-	case EventRecordDropped:
-		s.Recording, s.agreed = Recording{DeletedAt: e.At, Owner: s.Recording.Owner}, nil
-	case EventRecordKept:
-		s.Recording.addNode(e.Node)
-	case EventRecordReady:
-		s.Recording.Ready = true
-		s.applyDuration(e)
-	case EventRecordMeasured:
-		s.applyDuration(e)
-	case EventRecordEdited:
-		if e.Edit == nil {
-			return
-		}
-		s.applyKeeping(e)
-		if e.Edit.Access == AccessPublic && s.Recording.Edit.Access != AccessPublic {
-			s.Recording.PublishedBy = e.By
-		}
-		if !s.Recording.Edit.sameAudio(*e.Edit) {
-			s.invalidateDuration(e)
-		}
-		s.Recording.Edit = *e.Edit
-	case EventRecordKey:
-		s.Recording.addWithdrawalKey(e.User, e.Note)
-	case EventRecordAgreed:
-		put(&s.agreed, e.User, Consent{TextVersion: e.Count, At: e.At, Name: e.Name, Keep: e.Keep})
-	case EventRecordRefused:
-		delete(s.agreed, e.User)
-		s.Recording.withdraw(s.SSRC(e.User), cmp.Or(e.WithdrawnAt, e.At))
-		if s.SSRC(e.User) != 0 {
-			s.invalidateDuration(e)
-		}
+func init() {
+	declare[EventRecording]("recording_started", public|recorded)
+	declare[EventRecordingStopped]("recording_stopped", public|urgent|recorded)
+	declare[EventRecordDropped]("recording_deleted", public|urgent|recorded)
+	declare[EventRecordKept]("recording_kept", public)
+	declare[EventRecordAgreed]("recording_agreed", public)
+	declare[EventRecordRefused]("recording_refused", public|urgent)
+	declareRestriction[SuspendRecording]()
+}
+
+// EventRecording starts recording, or resumes it with the reason ReasonStorage.
+type EventRecording struct {
+	cause
+	Owner rotunda.UserID `json:"owner,omitempty"` // of the recording
+}
+
+func (e EventRecording) apply(s *State, h Header) {
+	if !s.Recording.Suspended {
+		s.Recording.Announced = h.At
+	}
+	s.switchRecording(true, h.At, cmp.Or(e.Owner, h.By))
+}
+
+// EventRecordingStopped stops recording, or suspends it with the reason ReasonStorage.
+type EventRecordingStopped struct{ cause }
+
+func (e EventRecordingStopped) apply(s *State, h Header) {
+	if s.cancelPreparedRecording() {
+		return
+	}
+	suspends := e.Reason == ReasonStorage
+	if suspends && !s.Recording.Suspended {
+		s.trackOutage(h.At, func(*Participant) bool { return true })
+	}
+	s.switchRecording(false, h.At, h.By)
+	s.Recording.Suspended = suspends
+}
+
+func (e EventRecordingStopped) adopt(s *State, _ Header) (Body, bool) {
+	return e, e.Reason == ReasonStorage && s.Recording.On && s.Phase == Live
+}
+
+// switchRecording turns recording on or off. The owner counts only the first time.
+func (s *State) switchRecording(on bool, at time.Time, owner rotunda.UserID) {
+	s.endSuspension(at)
+	r := &s.Recording
+	if r.Since.IsZero() {
+		r.Title = s.Details.Title
+		r.Owner, r.OwnerName = owner, s.stage[owner].Name
+	}
+	r.On, r.Since = on, at
+	r.Suspended = false
+	s.addRecorders()
+}
+
+// cancelPreparedRecording undoes a recording that was turned on in a room that is still scheduled, and reports whether there was one.
+// Nothing is recorded until the room is live, so the room then counts as never recorded, and offers no replay.
+func (s *State) cancelPreparedRecording() bool {
+	r := &s.Recording
+	if s.Phase != Scheduled || !r.On {
+		return false
+	}
+	r.On, r.Since = false, time.Time{}
+	r.Title, r.Nodes = "", nil
+	r.Owner, r.OwnerName = "", ""
+	return true
+}
+
+// EventRecordDropped deletes the recording.
+type EventRecordDropped struct{}
+
+func (EventRecordDropped) apply(s *State, h Header) {
+	s.Recording, s.agreed = Recording{DeletedAt: h.At, Owner: s.Recording.Owner}, nil
+}
+
+// EventRecordKept adds a node that has a copy of the recording.
+type EventRecordKept struct{ atNode }
+
+func (e EventRecordKept) apply(s *State, _ Header) { s.Recording.addNode(e.Node) }
+
+// EventRecordAgreed records a user's consent.
+type EventRecordAgreed struct {
+	named
+	Count int     `json:"count,omitempty"` // Consent.TextVersion
+	Keep  Seconds `json:"keep,omitempty"`
+}
+
+func (e EventRecordAgreed) apply(s *State, h Header) {
+	put(&s.agreed, e.User, Consent{TextVersion: e.Count, At: h.At, Name: e.Name, Keep: e.Keep})
+}
+
+// EventRecordRefused withdraws a user's consent.
+type EventRecordRefused struct {
+	target
+	WithdrawnAt time.Time `json:"withdrawnAt,omitzero"` // see WithdrawConsent.At
+}
+
+func (e EventRecordRefused) apply(s *State, h Header) {
+	delete(s.agreed, e.User)
+	s.Recording.withdraw(s.SSRC(e.User), cmp.Or(e.WithdrawnAt, h.At))
+	if s.SSRC(e.User) != 0 {
+		s.invalidateDuration(h.Seq)
 	}
 }
 

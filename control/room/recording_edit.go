@@ -120,7 +120,7 @@ func (c EditRecording) decide(d *draft) error {
 		return err
 	}
 	if !next.equal(d.Recording.Edit) {
-		d.emit(Event{Type: EventRecordEdited, Edit: &next})
+		d.emit(EventRecordEdited{Edit: next})
 	}
 	return nil
 }
@@ -139,6 +139,28 @@ func (c EditRecording) dropped(before []Upload) (after []Upload, err error) {
 		return nil, fmt.Errorf("dropUploads: %w: at most %d passages can be dropped", ErrInvalid, DroppedMax)
 	}
 	return after, nil
+}
+
+func init() {
+	declare[EventRecordEdited]("recording_edited", public|urgent|recorded)
+}
+
+// EventRecordEdited replaces the owner's edits. With KeptBytes, it also keeps the replay.
+type EventRecordEdited struct {
+	Edit      RecordingEdit    `json:"edition"`
+	KeptBytes int64            `json:"keptBytes,omitempty"` // see KeepRecording
+	CutOut    []rotunda.UserID `json:"cutOut,omitempty"`    // see Consent.CutOut
+}
+
+func (e EventRecordEdited) apply(s *State, h Header) {
+	s.applyKeeping(e, h.At)
+	if e.Edit.Access == AccessPublic && s.Recording.Edit.Access != AccessPublic {
+		s.Recording.PublishedBy = h.By
+	}
+	if !s.Recording.Edit.sameAudio(e.Edit) {
+		s.invalidateDuration(h.Seq)
+	}
+	s.Recording.Edit = e.Edit
 }
 
 func replace[T any](to, from *T) {

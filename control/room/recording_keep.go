@@ -116,7 +116,7 @@ func (c KeepRecording) decide(d *draft) error {
 	case c.Bytes <= 0:
 		return fmt.Errorf("the recording has no audio: %w", ErrConflict)
 	}
-	d.emit(Event{Type: EventRecordEdited, Edit: new(d.Recording.Edit), KeptBytes: c.Bytes, CutOut: limited})
+	d.emit(EventRecordEdited{Edit: d.Recording.Edit, KeptBytes: c.Bytes, CutOut: limited})
 	return nil
 }
 
@@ -139,7 +139,7 @@ func (s *State) ConsentExpired(u rotunda.UserID, now time.Time, r Retention) boo
 }
 
 // applyKeeping applies an EventRecordEdited.
-func (s *State) applyKeeping(e Event) {
+func (s *State) applyKeeping(e EventRecordEdited, at time.Time) {
 	switch k := &s.Recording.Kept; {
 	case e.KeptBytes > 0:
 		*k = Keeping{Bytes: e.KeptBytes}
@@ -148,6 +148,6 @@ func (s *State) applyKeeping(e Event) {
 			s.agreed[u] = consent
 		}
 	case k.Active() && e.Edit.Access != AccessPublic:
-		*k = Keeping{Unpublished: e.At, Released: k.Bytes}
+		*k = Keeping{Unpublished: at, Released: k.Bytes}
 	}
 }

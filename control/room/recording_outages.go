@@ -22,24 +22,41 @@ type Outage struct {
 	Dropped     bool           `json:"dropped,omitempty"`
 }
 
-// trackOutages finds the outages in the events of sessions that are not counted. It is called before e is applied.
-func (s *State) trackOutages(e Event) {
-	r, o := &s.Recording, Outage{At: e.At}
-	switch {
-	case e.Type == EventSettled && e.Reason == "unmixed":
-		o = Outage{At: e.Until, Since: e.From, Speakers: []rotunda.SSRC{e.SSRC}, Language: e.Language, Unmixed: true}
-	case r.Suspended && (e.Type == EventRecording || e.Type == EventRecordingStopped || e.Type == EventEnded):
-		o.Since, o.Suspended = r.Since, len(r.Runs) == 0
-	case e.Type == EventHomed, e.Type == EventGone, e.Type == EventPublished, e.Type == EventRecordingStopped && e.Reason == ReasonStorage:
-		for _, p := range s.Stage() {
-			p.Live = p.Live || e.Type == EventPublished && e.At.Sub(p.Lost) < time.Minute
-			affected := (e.Type != EventGone || p.Node == e.Node) && (e.Type != EventPublished || p.User == e.User)
-			if affected && !p.Counted && s.Records(p) && s.Interprets(p.User) == "" {
-				o.Speakers = append(o.Speakers, p.SSRC)
-			}
+// unmixed holds the fields of an EventSettled with which release 0.8.0 or earlier reported speech that reached no recorder.
+type unmixed struct {
+	cause
+	atNode
+	period
+	channel
+	SSRC rotunda.SSRC `json:"ssrc,omitempty"`
+	From time.Time    `json:"from,omitzero"`
+}
+
+// trackOutage adds an outage of the recorded speakers whose sessions are not counted. It must be called before the event changes the
+// state. interrupts selects the speakers, and may edit its copy of them.
+func (s *State) trackOutage(at time.Time, interrupts func(*Participant) bool) {
+	if !s.Recording.On && !s.Recording.Suspended {
+		return
+	}
+	o, stage := Outage{At: at}, s.Stage()
+	for i := range stage {
+		p := &stage[i]
+		if interrupts(p) && !p.Counted && s.Records(*p) && s.Interprets(p.User) == "" {
+			o.Speakers = append(o.Speakers, p.SSRC)
 		}
 	}
-	if o.Suspended || len(o.Speakers) > 0 {
-		r.Outages = append(slices.Clone(r.Outages[max(0, len(r.Outages)+1-outagesMax):]), o)
+	if len(o.Speakers) > 0 {
+		s.Recording.addOutage(o)
 	}
+}
+
+// endSuspension adds an outage if recording is suspended and the room has no runs.
+func (s *State) endSuspension(at time.Time) {
+	if s.Recording.Suspended && len(s.Recording.Runs) == 0 {
+		s.Recording.addOutage(Outage{At: at, Since: s.Recording.Since, Suspended: true})
+	}
+}
+
+func (r *Recording) addOutage(o Outage) {
+	r.Outages = append(slices.Clone(newest(r.Outages, outagesMax-1)), o)
 }

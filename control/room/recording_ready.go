@@ -30,32 +30,52 @@ func (c MarkRecordingReady) decide(d *draft) error {
 	case d.Recording.Since.IsZero() || len(d.agreed) == 0:
 		return fmt.Errorf("the room has no recording: %w", ErrConflict)
 	}
-	e := Event{Type: EventRecordReady}
+	var e EventRecordReady
 	if c.Seq >= d.Recording.Changed {
 		e.Duration = max(0, c.Duration)
 	}
+	if c.Incomplete {
+		e.Reason = ReadyIncomplete
+	}
 	switch {
 	case !d.Recording.Ready:
-		if c.Incomplete {
-			e.Reason = ReadyIncomplete
-		}
 		d.emit(e)
 	case d.Recording.Changed != 0 && e.Duration > 0:
-		e.Type = EventRecordMeasured
-		d.emit(e)
+		d.emit(EventRecordMeasured{e.Duration})
 	}
 	return nil
 }
 
-func (s *State) applyDuration(e Event) {
+func init() {
+	declare[EventRecordReady]("recording_ready", public)
+	declare[EventRecordMeasured]("recording_measured", public)
+}
+
+// EventRecordReady announces that the recording can be downloaded. Its reason is ReadyIncomplete or empty.
+type EventRecordReady struct {
+	cause
+	Duration Seconds `json:"duration,omitempty"` // 0 if it is unknown
+}
+
+func (e EventRecordReady) apply(s *State, h Header) {
+	s.Recording.Ready = true
+	EventRecordMeasured{e.Duration}.apply(s, h)
+}
+
+// EventRecordMeasured sets the recording's length.
+type EventRecordMeasured struct {
+	Duration Seconds `json:"duration,omitempty"`
+}
+
+func (e EventRecordMeasured) apply(s *State, _ Header) {
 	if e.Duration > 0 {
 		s.Recording.Duration, s.Recording.Changed = e.Duration, 0
 	}
 }
 
-// invalidateDuration forgets the recording's length, because e changes it.
-func (s *State) invalidateDuration(e Event) {
+// invalidateDuration forgets the recording's length, because the event with the given sequence number changes it.
+func (s *State) invalidateDuration(seq uint64) {
 	if s.Phase == Ended && !s.Recording.Since.IsZero() {
-		s.Recording.Duration, s.Recording.Changed = 0, e.Seq
+		s.Recording.Duration, s.Recording.Changed = 0, seq
 	}
 }

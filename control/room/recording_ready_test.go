@@ -28,7 +28,7 @@ func TestRecordingDuration(t *testing.T) {
 	st.do(who("ada"), EditRecording{Begins: new(st.now.Add(time.Minute))})
 	measure(600, before)
 	check("trimmed during a measurement", 0, true)
-	if events := measure(540, st.s.Seq); len(events) != 1 || events[0].Type != EventRecordMeasured {
+	if events := measure(540, st.s.Seq); len(events) != 1 || !events[0].Is[EventRecordMeasured]() {
 		t.Errorf("measuring again caused %v", events)
 	}
 	check("measured again", 540, false)

@@ -64,13 +64,14 @@ func (c ReportRun) decide(d *draft) error {
 	if withdrawn || r.Since.IsZero() || r.Since.Equal(c.Stopped) || slices.Contains(r.Runs, run) {
 		run = Run{SSRC: run.SSRC, Epoch: run.Epoch, Node: run.Node}
 	}
-	if e := (Event{Type: EventSettled, Run: &run, Position: min(c.Position, d.Seq)}); run.End != 0 || slices.ContainsFunc(r.Runs, e.replaces) {
+	e := EventSettled{Run: &run, Position: min(c.Position, d.Seq)}
+	if run.End != 0 || slices.ContainsFunc(r.Runs, e.replaces) {
 		d.emit(e)
 	}
 	return nil
 }
 
-func (e Event) replaces(r Run) bool {
+func (e EventSettled) replaces(r Run) bool {
 	return e.Run != nil && r.SSRC == e.Run.SSRC && r.Epoch == e.Run.Epoch && r.Node == e.Run.Node && r.Pending != 0 && r.Pending <= e.Position
 }
 
@@ -93,11 +94,13 @@ func (s *State) currentRuns() (runs []Run) {
 // trackRuns updates Recording.Runs after e was applied. before is the earlier result of currentRuns.
 func (s *State) trackRuns(e Event, before []Run) {
 	now := s.currentRuns()
-	if e.Run == nil && e.Type != EventRecordRefused && slices.Equal(before, now) {
+	report, _ := e.Body.(EventSettled)
+	refusal, refused := e.Body.(EventRecordRefused)
+	if report.Run == nil && !refused && slices.Equal(before, now) {
 		return
 	}
 	runs := slices.DeleteFunc(slices.Clone(s.Recording.Runs), func(r Run) bool {
-		return e.replaces(r) || e.Type == EventRecordRefused && r.SSRC == s.SSRC(e.User)
+		return report.replaces(r) || refused && r.SSRC == s.SSRC(refusal.User)
 	})
 	for i, r := range runs {
 		if r.Until == 0 && !slices.Contains(now, Run{SSRC: r.SSRC, Epoch: r.Epoch, Node: r.Node, Language: r.Language, First: r.First}) {
@@ -110,8 +113,8 @@ func (s *State) trackRuns(e Event, before []Run) {
 			runs = append(runs, r)
 		}
 	}
-	if e.Run != nil && e.Run.End != 0 {
-		runs = append(runs, *e.Run)
+	if report.Run != nil && report.Run.End != 0 {
+		runs = append(runs, *report.Run)
 	}
 	for len(runs) > runsMax {
 		i := slices.Index(runs, slices.MinFunc(runs, func(a, b Run) int {

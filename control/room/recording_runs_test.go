@@ -152,7 +152,7 @@ func TestOutagesOfUncountedSessions(t *testing.T) {
 		}
 	}
 	s, now := after(t, append(start, "node record_suspend", "ada end")...).state, time.Unix(2e9, 0).UTC()
-	s.Apply(Event{Seq: s.Seq + 1, Type: EventSettled, Reason: "unmixed", SSRC: 7, From: now, Until: now.Add(time.Minute)})
+	s.Apply(Event{Seq: s.Seq + 1, Body: EventSettled{Reason: "unmixed", SSRC: 7, From: now, Until: now.Add(time.Minute)}})
 	if got := s.Recording.Outages; len(got) != 3 || !got[1].Suspended || !got[2].Unmixed || !got[2].Since.Equal(now) {
 		t.Errorf("got %+v, want the start of a suspension, its period, and the reported speech", got)
 	}

@@ -87,7 +87,7 @@ func playExamples(t *testing.T, observe func(before *State, e Event)) {
 				s.decide(who(line.actor), line.cmd)
 			}
 		}
-		observe(s.state, Event{Type: EventSettled, Seq: s.state.Seq + 1, At: s.now}) // package control writes this event
+		observe(s.state, Event{Seq: s.state.Seq + 1, At: s.now, Body: EventSettled{}}) // package control writes this event
 	}
 }
 
@@ -101,7 +101,7 @@ func webhookExamples(t *testing.T) map[EventType]string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, name := range []EventType{e.Type, e.For(after, "").Type} {
+		for _, name := range []EventType{e.Type(), e.For(after, "").Type} {
 			if examples[name] == "" {
 				examples[name] = string(body)
 			}
@@ -115,7 +115,7 @@ func TestEventsAfterTheEnd(t *testing.T) {
 	seen := map[EventType]bool{}
 	observe := func(before *State, e Event) {
 		if before.Phase == Ended {
-			seen[e.Type] = true
+			seen[e.Type()] = true
 		}
 	}
 	playExamples(t, observe)

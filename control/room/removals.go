@@ -167,25 +167,7 @@ func (Remove) Name() string { return "remove" }
 
 func (c Remove) subject(*State, Actor) rotunda.UserID { return c.User }
 
-func init() {
-	declareRestriction[Remove](restriction{
-		event: EventRemoved, urgent: true,
-		operation: func(Command) string { return "remove" },
-		applies: func(s *State, e Event, out *Event) bool {
-			if e.User == "" || e.User == s.Host || e.User.Valid() != nil {
-				return false
-			}
-			r, removed := s.Removed(e.User)
-			out.Ban = e.Ban && (r.Ban || s.bans() < BansMax)
-			out.Confined = out.Ban && e.Confined
-			if out.Ban && (r.Bar != "" || s.barred(e.User, e.Bar) <= barsMax) {
-				out.Bar = cmp.Or(r.Bar, e.Bar)
-			}
-			known := removed && !r.At.Before(e.At) || r.Ban // removed since, or refused anyway
-			return !known || out.Ban && (!r.Ban || r.Confined && !out.Confined) || out.Bar != r.Bar
-		},
-	})
-}
+func (Remove) operation() string { return "remove" }
 
 func (c Remove) decide(d *draft) error {
 	reason, err := text("reason", c.Reason, NoteMax, true)
@@ -193,7 +175,7 @@ func (c Remove) decide(d *draft) error {
 		return err
 	}
 	before := d.removed.of(c.User)
-	e := Event{Type: EventRemoved, User: c.User, Name: d.called(c.User, c.Called), Ban: c.Ban || c.Everywhere, Bar: before.Bar, Reason: reason}
+	e := EventRemoved{User: c.User, Name: d.called(c.User, c.Called), Ban: c.Ban || c.Everywhere, Bar: before.Bar, Reason: reason}
 	if c.Everywhere && e.Bar == "" {
 		e.Bar = d.Owner()
 	}
@@ -213,7 +195,8 @@ func (c Remove) decide(d *draft) error {
 		return fmt.Errorf("%d people are banned from all rooms of the host: %w", len(d.bars()), ErrFull)
 	}
 	if c.User == d.Host {
-		if d.replaceHost(); d.Phase == Ended {
+		d.replaceHost()
+		if d.Phase == Ended {
 			return nil
 		}
 	}
@@ -224,22 +207,39 @@ func (c Remove) decide(d *draft) error {
 	return nil
 }
 
-func (s *State) applyRemoved(e Event) {
+func init() {
+	declare[EventRemoved]("removed", public|privateReason|privateName|urgent)
+	declareRestriction[Remove]()
+}
+
+// EventRemoved takes a user out of the room, and may ban them.
+type EventRemoved struct {
+	named
+	cause
+	scope
+	Ban     bool           `json:"ban,omitempty"`
+	Bar     rotunda.UserID `json:"bar,omitempty"`     // the ban covers all rooms of this host
+	Network string         `json:"network,omitempty"` // of an inherited ban
+}
+
+func (e *EventRemoved) prepare(d *draft) { e.Confined = d.confined() && e.Ban }
+
+func (e EventRemoved) apply(s *State, h Header) {
 	if e.User == s.Host {
 		return // no log of ours says so; whatever another one says, the room has a host
 	}
 	network := cmp.Or(e.Network, s.networkOf(e.User))
 	s.assign(e.User, "")
-	s.leave(e)
+	s.leave(h, e.User)
 	s.queue.drop(e.User)
 	delete(s.invited, e.User)
 	delete(s.exempted, e.User)
 	s.spend(e.User, rotunda.Host)
 	before := s.removed.of(e.User)
 	s.removed.put(e.User, Removal{
-		By: e.By, At: e.At, Ban: e.Ban || before.Ban, Bar: cmp.Or(e.Bar, before.Bar), Reason: e.Reason, Name: e.Name, Network: network,
+		By: h.By, At: h.At, Ban: e.Ban || before.Ban, Bar: cmp.Or(e.Bar, before.Bar), Reason: e.Reason, Name: e.Name, Network: network,
 		Confined:  e.Confined || before.Confined && !e.Ban,
-		Temporary: s.Temporary(e.By) && e.Ban && !before.Ban,
+		Temporary: s.Temporary(h.By) && e.Ban && !before.Ban,
 		Skeletons: skeletonsOf(e.Name),
 	})
 	for oldest := range s.removed.kicks.all { // bans stay
@@ -248,4 +248,22 @@ func (s *State) applyRemoved(e Event) {
 		}
 		s.removed.drop(oldest.User)
 	}
+}
+
+func (e EventRemoved) hiddenFrom(s *State, reader rotunda.UserID) bool {
+	return s.Banned(e.User) && !s.banIsPublic(e.User) && !s.seesListener(reader, e.User)
+}
+
+func (e EventRemoved) adopt(s *State, h Header) (Body, bool) {
+	if e.User == "" || e.User == s.Host || e.User.Valid() != nil {
+		return nil, false
+	}
+	r, removed := s.Removed(e.User)
+	out := EventRemoved{named: e.named, Reason: e.Reason, Ban: e.Ban && (r.Ban || s.bans() < BansMax)}
+	out.Confined = out.Ban && e.Confined
+	if out.Ban && (r.Bar != "" || s.barred(e.User, e.Bar) <= barsMax) {
+		out.Bar = cmp.Or(r.Bar, e.Bar)
+	}
+	known := removed && !r.At.Before(h.At) || r.Ban // removed since, or refused anyway
+	return out, !known || out.Ban && (!r.Ban || r.Confined && !out.Confined) || out.Bar != r.Bar
 }

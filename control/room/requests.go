@@ -75,7 +75,10 @@ func (c Request) decide(d *draft) error {
 	if d.queue.n >= QueueMax {
 		return fmt.Errorf("the queue already has %d requests: %w", QueueMax, ErrFull)
 	}
-	d.emit(Event{Type: EventRequested, User: u, Name: sanitize.Name(d.actor.Name), Note: note, NewGuest: d.IsNewGuest(d.now, d.actor)})
+	d.emit(EventRequested{
+		User: u, Name: sanitize.Name(d.actor.Name), Note: note,
+		identity: d.actor.identity(), NewGuest: d.IsNewGuest(d.now, d.actor), GuestSince: d.actor.GuestSince,
+	})
 	return nil
 }
 
@@ -105,33 +108,29 @@ func (s *State) mayAsk(u rotunda.UserID) error {
 func (c Withdraw) decide(d *draft) error {
 	u := c.subject(d.State, d.actor)
 	if d.queue.has(u) {
-		d.emit(Event{Type: EventWithdrawn, User: u})
+		d.emit(EventWithdrawn{User: u})
 	}
 	return nil
 }
 
-func (c Approve) decide(d *draft) error {
-	if d.Role(c.User).OnStage() {
+func (c Approve) decide(d *draft) error { return d.approve(c.User, "") }
+
+func (d *draft) approve(u rotunda.UserID, note string) error {
+	if d.Role(u).OnStage() {
 		return nil
 	}
-	ask, asked := d.queue.get(c.User)
+	ask, asked := d.queue.get(u)
 	if !asked {
-		return fmt.Errorf("%s has not asked to speak: %w", c.User, ErrConflict)
+		return fmt.Errorf("%s has not asked to speak: %w", u, ErrConflict)
 	}
 	if err := d.place(); err != nil {
 		return err
 	}
-	d.emit(Event{Type: EventApproved, User: c.User, Name: ask.Name, SSRC: d.ssrc(c.User)})
+	d.emit(EventApproved{User: u, Name: ask.Name, SSRC: d.ssrc(u), Note: note})
 	return nil
 }
 
-func init() {
-	declareRestriction[Deny](restriction{
-		event:     EventDenied,
-		operation: func(Command) string { return "deny" },
-		applies:   func(s *State, e Event, _ *Event) bool { return s.queue.has(e.User) },
-	})
-}
+func (Deny) operation() string { return "deny" }
 
 func (c Deny) decide(d *draft) error {
 	reason, err := text("reason", c.Reason, NoteMax, true)
@@ -139,38 +138,83 @@ func (c Deny) decide(d *draft) error {
 		return err
 	}
 	if d.queue.has(c.User) {
-		d.emit(Event{Type: EventDenied, User: c.User, Reason: reason})
+		d.emit(EventDenied{User: c.User, Reason: reason})
 	}
 	return nil
 }
 
 func (DenyAll) decide(d *draft) error {
 	if d.queue.n > 0 {
-		d.emit(Event{Type: EventDeniedAll, Count: d.queue.n})
+		d.emit(EventDeniedAll{Count: d.queue.n})
 	}
 	return nil
 }
 
-// applyAsked puts a person into the queue.
-func (s *State) applyAsked(e Event) {
+func init() {
+	declare[EventRequested]("requested", public)
+	declare[EventWithdrawn]("withdrawn", public)
+	declare[EventApproved]("approved", public)
+	declare[EventDenied]("denied", public|privateReason)
+	declare[EventDeniedAll]("denied_all", public|recorded)
+	declareRestriction[Deny]()
+}
+
+// EventRequested adds a user to the queue.
+type EventRequested struct {
+	named
+	identity
+	Note       string    `json:"note,omitempty"`
+	GuestSince time.Time `json:"guestSince,omitzero"`
+	NewGuest   bool      `json:"newGuest,omitempty"` // see State.IsNewGuest
+}
+
+func (e EventRequested) apply(s *State, h Header) {
 	if s.queue.n == 0 {
-		s.pace.Since = e.At
+		s.pace.Since = h.At
 	}
 	s.asked++
 	s.queue.put(Ask{
-		User: e.User, Name: e.Name, At: e.At, Order: s.asked, Note: e.Note, Bot: e.Bot, NewGuest: e.NewGuest,
+		User: e.User, Name: e.Name, At: h.At, Order: s.asked, Note: e.Note, Bot: e.Bot, NewGuest: e.NewGuest,
 		GuestSince: e.GuestSince, Avatar: e.Avatar, Network: e.Network, Skeletons: skeletonsOf(e.Name),
 	})
 }
 
-func (s *State) applyDenied(e Event) {
-	s.answer(e)
+// EventWithdrawn takes a user out of the queue without an answer.
+type EventWithdrawn struct{ target }
+
+func (e EventWithdrawn) apply(s *State, _ Header) { s.queue.drop(e.User) }
+
+// EventApproved puts a user from the queue on stage.
+type EventApproved struct {
+	seat
+	Note string `json:"note,omitempty"` // ByLink or empty
+}
+
+func (e EventApproved) apply(s *State, h Header) {
+	s.enterByLink(e.User, e.Note)
+	s.enter(h, e.seat, identity{}, rotunda.Speaker)
+}
+
+// EventDenied refuses a user's request.
+type EventDenied struct {
+	affected
+	cause
+}
+
+func (e EventDenied) apply(s *State, h Header) {
+	s.answer(e.User, h.At)
 	delete(s.invited, e.User)
 	s.spend(e.User, rotunda.Host)
 }
 
-// applyDeniedAll empties the queue. That says nothing about anybody, so that whose token grants a place on stage keeps it.
-func (s *State) applyDeniedAll() {
+func (e EventDenied) adopt(s *State, _ Header) (Body, bool) { return e, s.queue.has(e.User) }
+
+// EventDeniedAll empties the queue. It is not about any one user, so the grants in their tokens stay valid.
+type EventDeniedAll struct {
+	Count int `json:"count,omitempty"` // the length of the queue
+}
+
+func (EventDeniedAll) apply(s *State, _ Header) {
 	maps.DeleteFunc(s.invited, func(u rotunda.UserID, _ Invitation) bool { return s.queue.has(u) })
 	s.queue, s.pace.Since = speakerQueue{}, time.Time{}
 }

@@ -71,10 +71,10 @@ func (d *draft) retireLinks(u rotunda.UserID, r Removal) {
 		next.Retired = newest(append(next.Retired, RetiredLink{Hash: d.Link.Proof, Issuer: d.Link.By, Opened: d.Link.At, At: d.now, Speaker: true}), retiredMax)
 	}
 	if !next.equal(d.Admission) {
-		d.emitAsNode(Event{Type: EventAdmission, Admission: &next, Reason: ReasonBan})
+		d.emitAsNode(EventAdmission{Admission: next, Reason: ReasonBan})
 	}
 	if closes {
-		d.emitAsNode(Event{Type: EventLinkClosed, Reason: ReasonBan})
+		d.emitAsNode(EventLinkClosed{Reason: ReasonBan})
 	}
 }
 

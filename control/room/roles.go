@@ -61,7 +61,7 @@ func (c SetRole) decide(d *draft) error {
 			return err
 		}
 	}
-	e := Event{Type: EventRole, User: c.User, Role: c.Role}
+	e := EventRole{User: c.User, Role: c.Role}
 	if c.Role.OnStage() {
 		e.Name, e.SSRC = ask.Name, d.ssrc(c.User)
 	}
@@ -108,7 +108,7 @@ func (d *draft) claim() error {
 			return err
 		}
 	}
-	e := Event{Type: EventClaimed, User: u, Name: sanitize.Name(d.actor.Name), Role: role, SSRC: d.ssrc(u)}
+	e := EventClaimed{User: u, Name: sanitize.Name(d.actor.Name), Role: role, SSRC: d.ssrc(u), identity: d.actor.identity()}
 	switch role {
 	case rotunda.Cohost:
 		if err := d.placeForCohost(u); err != nil {
@@ -122,31 +122,80 @@ func (d *draft) claim() error {
 	return nil
 }
 
-// applyRole also counts what the change uses up: a grant that was claimed, and every grant of somebody whom another person
-// took down.
-func (s *State) applyRole(e Event) {
+func init() {
+	declare[EventRole]("role", public|urgent)
+	declare[EventClaimed]("claimed", public|urgent)
+}
+
+// roleChange is a user's new role.
+type roleChange struct {
+	Role   rotunda.Role `json:"role,omitempty"`
+	Former rotunda.Role `json:"former,omitempty"` // the new role of the previous host; empty: Cohost
+}
+
+// EventRole changes a user's role. A demotion uses up their grant of the former role, or all their grants if another user demotes them.
+type EventRole struct {
+	seat
+	roleChange
+	scope
+	Bot bool `json:"bot,omitempty"` // of an inherited co-host
+}
+
+func (e *EventRole) prepare(d *draft) {
+	e.fillName(d)
+	e.Confined = d.confined() && e.Role == rotunda.Cohost
+}
+
+func (e EventRole) apply(s *State, h Header) {
+	byOwner := h.By == "" || h.By == s.Series.Repeat.Host // only the owner and managers appoint co-hosts for a series
+	s.trackCohosts(e.User, e.Role, e.Role == rotunda.Cohost && byOwner && !e.Confined)
+	if e.Role == rotunda.Host {
+		s.trackStandIn(e.User, !s.standsIn(h.By))
+	}
 	before := s.Role(e.User)
 	switch {
-	case e.Type == EventClaimed:
-		s.spend(e.User, e.Role)
-	case e.Role.Rank() < before.Rank() && e.By != e.User:
-		s.spend(e.User, rotunda.Host)
-	case e.Role.Rank() < before.Rank():
+	case e.Role.Rank() >= before.Rank():
+	case h.By == e.User:
 		s.spend(e.User, before)
+	default:
+		s.spend(e.User, rotunda.Host)
 	}
-	if e.Role.Rank() > rotunda.Speaker.Rank() || !e.Role.OnStage() && e.By != e.User {
+	s.setRole(h, e.seat, identity{Bot: e.Bot}, e.roleChange)
+}
+
+// EventClaimed gives a user the role that their token grants, and uses up the grant.
+type EventClaimed struct {
+	seat
+	identity
+	roleChange
+}
+
+func (e EventClaimed) apply(s *State, h Header) {
+	s.trackCohosts(e.User, e.Role, false)
+	if e.Role == rotunda.Host {
+		s.trackStandIn(e.User, true)
+	}
+	s.spend(e.User, e.Role)
+	s.setRole(h, e.seat, e.identity, e.roleChange)
+}
+
+func (s *State) setRole(h Header, e seat, id identity, to roleChange) {
+	if to.Role.Rank() > rotunda.Speaker.Rank() || !to.Role.OnStage() && h.By != e.User {
 		s.assign(e.User, "")
 	}
 	s.disown(e.User)
-	if !e.Role.OnStage() {
-		s.leave(e)
+	if !to.Role.OnStage() {
+		s.leave(h, e.User)
 		return
 	}
-	if e.Role != rotunda.Speaker {
-		s.endTurn(e.User, e.At)
+	if to.Role != rotunda.Speaker {
+		s.endTurn(e.User, h.At)
 	}
-	s.enter(e, e.Role)
-	if e.Role == rotunda.Host && s.StandIn.For == "" {
-		s.formers = nil // somebody has decided whose the room is
+	s.enter(h, e, id, to.Role)
+	if to.Role == rotunda.Host {
+		s.promote(h, e.User, to.Former)
+	}
+	if to.Role == rotunda.Host && s.StandIn.For == "" {
+		s.formers = nil // the room has a new owner
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
 	"rotunda"
 )
 
@@ -74,7 +75,7 @@ func TestUnknownEventsAreCounted(t *testing.T) {
 	s := cast(t)
 	want := s.Clone()
 	want.Seq++
-	s.Apply(Event{Seq: s.Seq + 1, Type: "transcribed", User: "bob", Note: "something of a newer version"})
+	s.Apply(Event{Seq: s.Seq + 1, Body: EventUnknown{Kind: "transcribed", User: "bob", Note: "something of a newer version"}})
 	if diff := cmp.Diff(want, s, whole); diff != "" {
 		t.Errorf("an unknown event changed the room:\n%s", diff)
 	}
@@ -187,7 +188,7 @@ func TestRemovalsAreBounded(t *testing.T) {
 func TestQueueIsBounded(t *testing.T) {
 	s := cast(t)
 	for i := s.queue.n; i < QueueMax; i++ {
-		fold(s, []Event{{Seq: s.Seq + 1, Type: EventRequested, User: rotunda.UserID(fmt.Sprintf("user-%d", i))}})
+		fold(s, []Event{{Seq: s.Seq + 1, Body: EventRequested{User: rotunda.UserID(fmt.Sprintf("user-%d", i))}}})
 	}
 	if _, err := s.Decide(time.Unix(0, 0), who("lou"), Request{}); !errors.Is(err, ErrFull) {
 		t.Errorf("request %d: %v, want ErrFull", QueueMax+1, err)

@@ -72,7 +72,7 @@ func (c Rotate) decide(d *draft) error {
 		d.clearFloor() // the lock may have been suspended
 	}
 	if d.Rotation.Turn != turn || d.Rotation.Warn != warn {
-		d.emit(Event{Type: EventRotationStarted, Turn: turn, Warn: warn})
+		d.emit(EventRotationStarted{Turn: turn, Warn: warn})
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (NextTurn) decide(d *draft) error {
 	if d.Rotation.User == "" {
 		return fmt.Errorf("no turn is in progress: %w", ErrConflict)
 	}
-	d.emit(Event{Type: EventTurnEnded, User: d.Rotation.User})
+	d.emit(EventTurnEnded{User: d.Rotation.User})
 	return nil
 }
 
@@ -95,13 +95,13 @@ func (c ExtendTurn) decide(d *draft) error {
 	case r.Until.Sub(r.Began)+c.By.Duration() > 4*turnMax.Duration():
 		return fmt.Errorf("a turn cannot be longer than %v: %w", 4*turnMax.Duration(), ErrConflict)
 	}
-	d.emit(Event{Type: EventTurnExtended, User: r.User, Until: r.Until.Add(c.By.Duration())})
+	d.emit(EventTurnExtended{User: r.User, Until: r.Until.Add(c.By.Duration())})
 	return nil
 }
 
 func (StopRotation) decide(d *draft) error {
 	if d.Rotation.Turn > 0 {
-		d.emit(Event{Type: EventRotationStopped})
+		d.emit(EventRotationStopped{})
 	}
 	return nil
 }
@@ -112,9 +112,9 @@ func (d *draft) rotate(before Mode) {
 	case d.Phase != Live || mode == before:
 	case mode == Rotating && d.Rotation.Turn == 0:
 		turn := d.Details.Policy.Turn
-		d.emit(Event{Type: EventRotationStarted, Turn: turn, Warn: min(warnUsual, turn/2)})
+		d.emit(EventRotationStarted{Turn: turn, Warn: min(warnUsual, turn/2)})
 	case before == Rotating && d.Rotation.Turn > 0:
-		d.emit(Event{Type: EventRotationStopped})
+		d.emit(EventRotationStopped{})
 	}
 }
 
@@ -125,7 +125,7 @@ func (d *draft) nextTurn() {
 	}
 	for next := range d.queue.all() {
 		if !d.Silenced(next.User) {
-			d.emitAsNode(Event{Type: EventTurn, User: next.User, Name: next.Name, SSRC: d.ssrc(next.User), Until: d.now.Add(d.Rotation.Turn.Duration())})
+			d.emitAsNode(EventTurn{User: next.User, Name: next.Name, SSRC: d.ssrc(next.User), Until: d.now.Add(d.Rotation.Turn.Duration())})
 			return
 		}
 	}
@@ -158,10 +158,10 @@ func (s *State) turnDue() time.Time {
 // turnOn does what turnDue waited for.
 func (d *draft) turnOn(now time.Time) {
 	if d.turnEnd().After(now) {
-		d.emitAsNode(Event{Type: EventTurnWarned, User: d.Rotation.User})
+		d.emitAsNode(EventTurnWarned{User: d.Rotation.User})
 		return
 	}
-	d.emitAsNode(Event{Type: EventTurnEnded, User: d.Rotation.User})
+	d.emitAsNode(EventTurnEnded{User: d.Rotation.User})
 }
 
 // AwaitsTurnSpeaker reports whether no node has reported on the speaker since their turn began.
@@ -169,18 +169,67 @@ func (s *State) AwaitsTurnSpeaker() bool {
 	return s.Rotation.User != "" && !s.stage[s.Rotation.User].heardOf()
 }
 
-func (s *State) applyRotationStarted(e Event) {
+func init() {
+	declare[EventRotationStarted]("rotation_started", public|recorded)
+	declare[EventRotationStopped]("rotation_stopped", public|recorded)
+	declare[EventTurn]("turn", public)
+	declare[EventTurnWarned]("turn_warned", public)
+	declare[EventTurnExtended]("turn_extended", public)
+	declare[EventTurnEnded]("turn_ended", public|urgent)
+}
+
+// EventRotationStarted starts a rotation, or changes the length of its turns.
+type EventRotationStarted struct {
+	Turn Seconds `json:"turn,omitempty"`
+	Warn Seconds `json:"warn,omitempty"`
+}
+
+func (e EventRotationStarted) apply(s *State, h Header) {
 	if s.Rotation.Turn != e.Turn {
-		s.repace(e)
+		s.pace = pace{Since: h.At}
 	}
 	s.Rotation.Turn, s.Rotation.Warn = e.Turn, e.Warn
 }
 
-func (s *State) applyTurn(e Event) {
-	s.enter(e, rotunda.Speaker)
-	s.Rotation.User, s.Rotation.Began, s.Rotation.Until, s.Rotation.Warned = e.User, e.At, e.Until, false
+// EventRotationStopped ends the rotation.
+type EventRotationStopped struct{}
+
+func (EventRotationStopped) apply(s *State, h Header) {
+	s.endTurn(s.Rotation.User, h.At)
+	s.Rotation, s.pace = Rotation{}, pace{Since: h.At}
+}
+
+// EventTurn puts the next user on stage for their turn.
+type EventTurn struct {
+	seat
+	period
+}
+
+func (e EventTurn) apply(s *State, h Header) {
+	s.enter(h, e.seat, identity{}, rotunda.Speaker)
+	s.Rotation = Rotation{Turn: s.Rotation.Turn, Warn: s.Rotation.Warn, User: e.User, Began: h.At, Until: e.Until}
 	s.talked(e.User, func(t *Talk) { t.Turns++ })
 }
+
+// EventTurnWarned announces that the turn is about to end.
+type EventTurnWarned struct{ target }
+
+func (EventTurnWarned) apply(s *State, _ Header) { s.Rotation.Warned = true }
+
+// EventTurnExtended extends the turn.
+type EventTurnExtended struct {
+	target
+	period
+}
+
+func (e EventTurnExtended) apply(s *State, _ Header) {
+	s.Rotation.Until, s.Rotation.Warned = e.Until, false
+}
+
+// EventTurnEnded ends the turn, and takes its speaker off the stage.
+type EventTurnEnded struct{ affected }
+
+func (e EventTurnEnded) apply(s *State, h Header) { s.leave(h, e.User) }
 
 // endTurn closes the books on u's turn, if they have it. It does not take them off the stage.
 func (s *State) endTurn(u rotunda.UserID, at time.Time) {
@@ -211,11 +260,12 @@ func TurnOver(before *State, e Event) (ratio float64, end TurnEnd, ok bool) {
 		return 0, "", false
 	}
 	end = TurnLeft
+	ends := e.Is[EventTurnEnded]() && e.User() == r.User
 	switch {
-	case e.Type == EventTurnEnded && e.User == r.User && e.By == "" && before.turnEnd().Before(r.Until): // silenced or away
-	case e.Type == EventTurnEnded && e.User == r.User && e.By == "":
+	case ends && e.By == "" && before.turnEnd().Before(r.Until): // silenced or away
+	case ends && e.By == "":
 		end = TurnTime
-	case e.Type == EventTurnEnded && e.User == r.User:
+	case ends:
 		end = TurnSkipped
 	default:
 		after := before.Clone()

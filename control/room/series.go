@@ -83,7 +83,7 @@ func (c SetRepeat) decide(d *draft) error {
 		return errNotSeriesOwner
 	case c.Rule == "":
 		if was.Active() {
-			d.emit(Event{Type: EventSeries, Series: &Series{Seed: was.Seed, Burst: was.Burst}})
+			d.emit(EventSeries{Series: &Series{Seed: was.Seed, Burst: was.Burst}})
 		}
 		return nil
 	case d.actor.System && !d.actor.Manager:
@@ -101,7 +101,7 @@ func (c SetRepeat) decide(d *draft) error {
 		return nil
 	}
 	r.Host, r.Since = cmp.Or(d.actor.User, was.Repeat.Host, d.Owner()), d.now // a manager does not change the owner
-	d.emit(Event{Type: EventSeries, Series: &Series{Seed: cmp.Or(was.Seed, c.Seed), Repeat: r, Burst: was.Burst}})
+	d.emit(EventSeries{Series: &Series{Seed: cmp.Or(was.Seed, c.Seed), Repeat: r, Burst: was.Burst}})
 	return nil
 }
 
@@ -112,7 +112,7 @@ func (c CompleteOccurrence) decide(d *draft) error {
 	// One node may stop the series while another, which has not seen the host's ban yet, creates the next occurrence.
 	// The link to that occurrence is then still recorded.
 	if was := d.Series; was.Active() || was.Seed != "" && was.Next == "" && c.Next != "" {
-		d.emit(Event{Type: EventSeries, Series: &Series{Seed: was.Seed, Next: c.Next}})
+		d.emit(EventSeries{Series: &Series{Seed: was.Seed, Next: c.Next}})
 	}
 	return nil
 }
@@ -172,8 +172,8 @@ type inheritance struct {
 	policy    Policy
 	admission Admission
 	entrants  Entrants
-	bans      []Event
-	cohosts   []Event
+	bans      []EventRemoved
+	cohosts   []EventRole
 
 	cohostLink string // hash of an invitation link that the co-host linkIssuer created; admission then has no link
 	linkIssuer rotunda.UserID
@@ -181,12 +181,12 @@ type inheritance struct {
 
 // inheritedBans returns the events that ban users from the next occurrence. Bans from all rooms of the series' host
 // apply there anyway.
-func (s *State) inheritedBans(limit int) []Event {
+func (s *State) inheritedBans(limit int) []EventRemoved {
 	host := s.Series.Repeat.Host
-	var bans []Event
+	var bans []EventRemoved
 	for r := range s.removed.bans.all {
 		if u := r.User; !r.Confined && r.Bar != host && u != host && len(bans) < limit {
-			bans = append(bans, Event{Type: EventRemoved, User: u, Name: r.Name, Ban: true, Reason: r.Reason, Network: r.Network})
+			bans = append(bans, EventRemoved{User: u, Name: r.Name, Ban: true, Reason: r.Reason, Network: r.Network})
 		}
 	}
 	return bans
@@ -195,7 +195,7 @@ func (s *State) inheritedBans(limit int) []Event {
 // joinSeries adds the events that make a newly created room an occurrence of a series, if it is one.
 func (c Create) joinSeries(d *draft) error {
 	if c.inherited != nil {
-		d.emitAsNode(Event{Type: EventSeries, Series: &c.inherited.series, Entrants: c.inherited.entrants})
+		d.emitAsNode(EventSeries{Series: &c.inherited.series, Entrants: c.inherited.entrants})
 		for _, ban := range c.inherited.bans {
 			d.emitAsNode(ban)
 		}
@@ -214,5 +214,27 @@ func (s *State) summarizeSeries(v *Summary) {
 	b, err := json.Marshal([]any{v.Faces, v.MoreSpeakers, v.Queue, s.Series.Repeat, `"faces":,"moreSpeakers":,"queue":,"repeat":,"series":`, s.Series.ID()})
 	if err == nil && s.barred("", "")+len(b) <= barsMax {
 		v.Series, v.Repeat = s.Series.ID(), s.Series.Repeat
+	}
+}
+
+func init() {
+	declare[EventSeries]("series_changed", public)
+}
+
+// EventSeries replaces the series or Setup.Record. The owner's settings and the temporary co-hosts remain while the series is active.
+type EventSeries struct {
+	Series       *Series  `json:"series,omitempty"`
+	RecordSeries *bool    `json:"recordSeries,omitempty"`
+	Entrants     Entrants `json:"entrants,omitempty"` // inherited from the previous occurrence
+}
+
+func (e EventSeries) apply(s *State, _ Header) {
+	s.addEntrants(e.Entrants)
+	was := s.Series
+	replace(&s.Series, e.Series)
+	replace(&s.Setup.Record, e.RecordSeries)
+	s.Series.Owner, s.Series.Temporary = nil, nil
+	if s.Series.Active() {
+		s.Series.Owner, s.Series.Temporary = was.Owner, was.Temporary
 	}
 }

@@ -15,34 +15,26 @@ const (
 	inheritedUsersMax = 94
 )
 
-// trackCohosts updates Series.Temporary. It must be called before e is applied. Only the owner and managers appoint
-// co-hosts for the series. Such a co-host stays one while they stand in as host.
-func (s *State) trackCohosts(e Event) {
-	changesRole := e.Type == EventRole || e.Type == EventClaimed || e.Type == EventSucceeded
-	if !s.Series.Active() || !changesRole || e.Role.Rank() < rotunda.Cohost.Rank() {
+// trackCohosts updates Series.Temporary before u gets a role. appointed is set if u becomes a co-host of the whole series. Such a
+// co-host stays one while they stand in as host.
+func (s *State) trackCohosts(u rotunda.UserID, role rotunda.Role, appointed bool) {
+	if !s.Series.Active() || role.Rank() < rotunda.Cohost.Rank() || !appointed && s.Moderates(u) {
 		return
 	}
-	appointed := e.Type == EventRole && e.Role == rotunda.Cohost && !e.Confined && (e.By == "" || e.By == s.Series.Repeat.Host)
-	if !appointed && s.Moderates(e.User) {
-		return
-	}
-	temporary := slices.DeleteFunc(slices.Clone(s.Series.Temporary), func(u rotunda.UserID) bool { return u == e.User || !s.Moderates(u) })
+	s.Series.Temporary = without(s.Series.Temporary, func(other rotunda.UserID) bool { return other == u || !s.Moderates(other) })
 	if !appointed {
-		temporary = append(temporary, e.User)
-	}
-	if s.Series.Temporary = temporary; len(temporary) == 0 {
-		s.Series.Temporary = nil
+		s.Series.Temporary = append(s.Series.Temporary, u)
 	}
 }
 
 // inheritedCohosts returns the events that appoint the co-hosts of the next occurrence, which has the given policy.
-func (s *State) inheritedCohosts(p Policy, gone func(rotunda.UserID, time.Time) bool) (appointments []Event) {
+func (s *State) inheritedCohosts(p Policy, gone func(rotunda.UserID, time.Time) bool) (appointments []EventRole) {
 	for _, c := range append([]Participant{s.stage[s.Host]}, s.line()...) {
 		switch {
 		case len(appointments) >= min(InheritedCohostsMax, p.CohostsMax, p.SpeakersMax-1):
 		case c.User == s.Series.Repeat.Host, !s.Moderates(c.User), slices.Contains(s.Series.Temporary, c.User):
 		case gone == nil || !gone(c.User, c.Since):
-			appointments = append(appointments, Event{Type: EventRole, User: c.User, Name: c.Name, Role: rotunda.Cohost, Bot: s.IsBot(c.User)})
+			appointments = append(appointments, EventRole{User: c.User, Name: c.Name, Role: rotunda.Cohost, Bot: s.IsBot(c.User)})
 		}
 	}
 	return appointments
@@ -69,7 +61,7 @@ func (in *inheritance) inheritLink(s *State) {
 		in.admission.Link = link
 	default:
 		in.admission.Link = ""
-		if slices.ContainsFunc(in.cohosts, func(e Event) bool { return e.User == issuer }) {
+		if slices.ContainsFunc(in.cohosts, func(e EventRole) bool { return e.User == issuer }) {
 			in.cohostLink, in.linkIssuer = link, issuer
 		}
 	}
@@ -87,6 +79,6 @@ func (in *inheritance) appointCohosts(d *draft) {
 	}
 	next, creator := d.Admission, d.actor
 	next.Link, d.actor = in.cohostLink, Actor{User: in.linkIssuer}
-	d.emit(Event{Type: EventAdmission, Admission: &next})
+	d.emit(EventAdmission{Admission: next})
 	d.actor = creator
 }

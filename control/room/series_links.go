@@ -48,12 +48,18 @@ func (s *State) EndedLinks() (c FollowLinks, ok bool) {
 
 // ChangesLinks reports whether e can change the result of EndedLinks.
 func (e Event) ChangesLinks() bool {
-	return e.Type == EventAdmission && e.Reason != ReasonSeries || e.Type == EventRemoved && e.Ban || e.Type == EventUnbanned
+	switch b := e.Body.(type) {
+	case EventAdmission:
+		return b.Reason != ReasonSeries
+	case EventRemoved:
+		return b.Ban
+	}
+	return e.Is[EventUnbanned]()
 }
 
 func (c FollowLinks) decide(d *draft) error {
 	next := d.Admission
-	e := Event{Type: EventAdmission, Admission: &next, Reason: ReasonSeries}
+	var entrants Entrants
 	if slices.Contains(c.Revoked, next.Link) {
 		next.Link = ""
 	}
@@ -64,14 +70,14 @@ func (c FollowLinks) decide(d *draft) error {
 		}
 		if l.Hash == next.Link {
 			next.retire(RetiredLink{Issuer: d.Issuer(InvitationLink), At: l.At})
-			e.Entrants = Entrants{l.Hash: c.Entrants[l.Hash]}
+			entrants = Entrants{l.Hash: c.Entrants[l.Hash]}
 		}
 		if slices.Contains(next.links(), l.Hash) {
 			next.Excluded = c.Banned
 		}
 	}
 	if !next.equal(d.Admission) {
-		d.emit(e)
+		d.emit(EventAdmission{Admission: next, Entrants: entrants, Reason: ReasonSeries})
 	}
 	return nil
 }

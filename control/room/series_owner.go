@@ -21,11 +21,6 @@ func (d *draft) confined() bool {
 	return d.Series.Active() && (d.actor.Confined || d.Temporary(d.actor.User))
 }
 
-// inheritable reports whether the next occurrence can inherit the effect of e.
-func (e Event) inheritable() bool {
-	return e.Type == EventEdited || e.Type == EventAdmission || e.Type == EventRole && e.Role == rotunda.Cohost || e.Type == EventRemoved && e.Ban
-}
-
 // ownerSettings returns the settings that the next occurrence inherits.
 func (s *State) ownerSettings() OwnerSettings {
 	if s.Series.Owner != nil {
@@ -36,33 +31,21 @@ func (s *State) ownerSettings() OwnerSettings {
 	return own
 }
 
-// applySeries replaces the series. The owner's settings and the temporary co-hosts remain for as long as the series is active.
-func (s *State) applySeries(e Event) {
-	own, temporary := s.Series.Owner, s.Series.Temporary
-	replace(&s.Series, e.Series)
-	replace(&s.Setup.Record, e.RecordSeries)
-	if s.Series.Owner, s.Series.Temporary = nil, nil; s.Series.Active() {
-		s.Series.Owner, s.Series.Temporary = own, temporary
-	}
-}
-
-// trackOwnerSettings updates the owner's settings. It must be called before e is applied. Events contain all settings,
-// so only the fields that e changes count as the owner's. Changes by the system count as the owner's too.
-func (s *State) trackOwnerSettings(e Event) {
-	if !s.Series.Active() || e.Type != EventEdited && e.Type != EventAdmission {
+// trackOwnerSettings updates the owner's settings before a change is applied. Events contain all settings, so merge must copy only
+// the fields that change. Changes by the system count as the owner's, unless they are confined to this occurrence.
+func (s *State) trackOwnerSettings(by rotunda.UserID, confined bool, merge func(*OwnerSettings)) {
+	if !s.Series.Active() {
 		return
 	}
-	own, host := s.ownerSettings(), s.Series.Repeat.Host
+	own := s.ownerSettings()
 	switch {
-	case e.By != "" && e.By != host, e.Confined, e.Reason == RoleEnded: // keep the settings from before the change
+	case by != "" && by != s.Series.Repeat.Host, confined: // keep the settings from before the change
 	case s.Series.Owner == nil:
 		return
-	case e.Type == EventEdited && e.Details != nil:
-		own.mergeDetails(s.Details, *e.Details)
-	case e.Type == EventAdmission && e.Admission != nil:
-		own.mergeAdmission(s.Admission, *e.Admission, host)
+	default:
+		merge(&own)
 	}
-	s.Series.Owner = new(own)
+	s.Series.Owner = &own
 }
 
 func (o *OwnerSettings) mergeDetails(was, now Details) {

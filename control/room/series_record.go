@@ -21,7 +21,7 @@ func (c RecordSeries) decide(d *draft) error {
 	case !d.actor.Manager && d.actor.User != d.Series.Repeat.Host:
 		return errNotSeriesOwner
 	case c.On != d.Setup.Record:
-		d.emit(Event{Type: EventSeries, RecordSeries: &c.On})
+		d.emit(EventSeries{RecordSeries: &c.On})
 	}
 	return nil
 }

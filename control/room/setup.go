@@ -57,7 +57,7 @@ func (c Create) startRecording(d *draft) error {
 	case !c.Record:
 		return nil
 	case c.inherited != nil:
-		d.emitAsNode(Event{Type: EventRecording, Owner: d.Host})
+		d.emitAsNode(EventRecording{Owner: d.Host})
 		return nil
 	}
 	return Record{}.decide(d)

@@ -90,7 +90,7 @@ func (d *draft) silence(u rotunda.UserID, reason string) error {
 	case d.SSRC(u) == 0:
 		return fmt.Errorf("%s is not on stage: %w", u, ErrConflict)
 	case !d.voices[u].silenced:
-		d.emit(Event{Type: EventMuted, User: u, Hold: true, Reason: reason})
+		d.emit(EventMuted{User: u, Hold: true, Reason: reason})
 	}
 	return nil
 }
@@ -101,18 +101,12 @@ func (c Unsilence) decide(d *draft) error {
 	case c.User == d.actor.User:
 		return ErrSilenced
 	default:
-		d.emit(Event{Type: EventUnsilenced, User: c.User})
+		d.emit(EventUnsilenced{User: c.User})
 	}
 	return nil
 }
 
-func init() {
-	declareRestriction[StartRaid](restriction{
-		event: EventRaidStarted, urgent: true, recorded: true,
-		operation: func(Command) string { return "startRaid" },
-		applies:   func(s *State, _ Event, _ *Event) bool { return !s.Raided() },
-	})
-}
+func (StartRaid) operation() string { return "startRaid" }
 
 func (StartRaid) decide(d *draft) error {
 	if d.Raided() {
@@ -125,32 +119,52 @@ func (StartRaid) decide(d *draft) error {
 		}
 	}
 	if len(open) > 0 { // older nodes know only this event
-		d.emit(Event{Type: EventMutedAll, Users: open})
+		d.emit(EventMutedAll{Users: open})
 	}
-	d.emit(Event{Type: EventRaidStarted})
+	d.emit(EventRaidStarted{})
 	return nil
 }
 
 func (EndRaid) decide(d *draft) error {
 	if d.Raided() {
-		d.emit(Event{Type: EventRaidEnded})
+		d.emit(EventRaidEnded{})
 	}
 	return nil
 }
 
-// applyRaid mutes the speakers itself, because an offline decision may not name all whose microphones are open when it is appended.
-func (s *State) applyRaid(e Event) {
-	if s.RaidSince = (time.Time{}); e.Type == EventRaidStarted {
-		s.RaidSince = e.At
-	}
+func init() {
+	declare[EventUnsilenced]("unsilenced", public|urgent)
+	declare[EventRaidStarted]("raid_started", public|urgent|recorded)
+	declare[EventRaidEnded]("raid_ended", public|urgent|recorded)
+	declareRestriction[StartRaid]()
+}
+
+// EventUnsilenced lets a user unmute again.
+type EventUnsilenced struct{ affected }
+
+func (e EventUnsilenced) apply(s *State, _ Header) {
+	s.setSilenced(e.User, false)
+	s.change(e.User, func(p *Participant) { p.Trusted = s.Raided() })
+}
+
+// EventRaidStarted turns raid protection on.
+type EventRaidStarted struct{}
+
+func (EventRaidStarted) apply(s *State, h Header) { s.setRaid(h.At) }
+
+func (e EventRaidStarted) adopt(s *State, _ Header) (Body, bool) { return e, !s.Raided() }
+
+// EventRaidEnded turns raid protection off.
+type EventRaidEnded struct{}
+
+func (EventRaidEnded) apply(s *State, _ Header) { s.setRaid(time.Time{}) }
+
+// setRaid mutes the speakers itself, because an offline decision may not name all whose microphones are open when it is appended.
+func (s *State) setRaid(since time.Time) {
+	s.RaidSince = since
 	for u := range s.stage {
 		s.change(u, func(p *Participant) { p.Trusted, p.Muted = false, p.Muted || s.Raided() && p.Role == rotunda.Speaker })
 	}
-}
-
-func (s *State) applyUnsilenced(e Event) {
-	s.setSilenced(e.User, false)
-	s.change(e.User, func(p *Participant) { p.Trusted = s.Raided() })
 }
 
 func (s *State) setSilenced(u rotunda.UserID, on bool) {
@@ -182,5 +196,5 @@ func (d *draft) muteSilenced() {
 			open = append(open, p.User)
 		}
 	}
-	d.emitAsNode(Event{Type: EventMutedAll, Users: open})
+	d.emitAsNode(EventMutedAll{Users: open})
 }

@@ -20,32 +20,32 @@ func castScene(t *testing.T) *scene {
 
 func TestSilenceHolds(t *testing.T) {
 	s := castScene(t)
-	s.do("cole", Mute{User: "sue"}, EventMuted)
-	s.do("sue", Unmute{User: "sue"}, EventUnmuted)
-	s.do("sue", SetRole{"sue", rotunda.Listener}, EventRole)
-	s.do("cole", Mute{User: "sue", Hold: true}, EventMuted)
-	s.do("sue", Request{}, EventRequested)
-	s.do("ada", Approve{"sue"}, EventApproved)
+	s.do("cole", Mute{User: "sue"}, "muted")
+	s.do("sue", Unmute{User: "sue"}, "unmuted")
+	s.do("sue", SetRole{"sue", rotunda.Listener}, "role")
+	s.do("cole", Mute{User: "sue", Hold: true}, "muted")
+	s.do("sue", Request{}, "requested")
+	s.do("ada", Approve{"sue"}, "approved")
 	s.refuses("sue", Unmute{User: "sue"}, ErrSilenced)
 	checkSnapshot(t, s.State)
-	s.do("cole", Unsilence{"sue"}, EventUnsilenced)
-	s.do("sue", Unmute{User: "sue"}, EventUnmuted)
+	s.do("cole", Unsilence{"sue"}, "unsilenced")
+	s.do("sue", Unmute{User: "sue"}, "unmuted")
 
-	s.do("ada", Mute{User: "cole", Hold: true}, EventMuted)
+	s.do("ada", Mute{User: "cole", Hold: true}, "muted")
 	s.refuses("cole", Unsilence{"cole"}, ErrSilenced)
 	s.refuses("carl", Unsilence{"cole"}, ErrForbidden)
 	s.refuses("node", Mute{User: "ada", Hold: true}, ErrConflict)
 	s.refuses("ada", Mute{User: "lou", Hold: true}, ErrConflict)
 
-	s.State.Apply(Event{Seq: s.State.Seq + 1, Type: EventUnmuted, User: "cole"}) // as a node of 0.6.0 would write
-	s.do("node", Tick{}, EventMutedAll)
-	s.do("ada", SetRole{"cole", rotunda.Host}, EventRole)
-	s.do("cole", Unmute{User: "cole"}, EventUnmuted)
+	s.State.Apply(Event{Seq: s.State.Seq + 1, Body: EventUnmuted{User: "cole"}}) // as a node of 0.6.0 would write
+	s.do("node", Tick{}, "muted_all")
+	s.do("ada", SetRole{"cole", rotunda.Host}, "role")
+	s.do("cole", Unmute{User: "cole"}, "unmuted")
 }
 
 func TestSilencedSpeakerDoesNotBecomeHost(t *testing.T) {
 	s := castScene(t)
-	s.do("ada", Mute{User: "sue", Hold: true}, EventMuted)
+	s.do("ada", Mute{User: "sue", Hold: true}, "muted")
 	for _, p := range s.State.successors() {
 		if p.User == "sue" {
 			t.Error("a silenced speaker may succeed the host")
@@ -59,16 +59,16 @@ func TestSilencedSpeakerDoesNotBecomeHost(t *testing.T) {
 
 func TestRaid(t *testing.T) {
 	s := castScene(t)
-	s.do("ada", Mute{User: "sam", Hold: true}, EventMuted)
+	s.do("ada", Mute{User: "sam", Hold: true}, "muted")
 	policy := s.State.Details.Policy
-	s.do("cole", StartRaid{}, EventMutedAll, EventRaidStarted)
+	s.do("cole", StartRaid{}, "muted_all", "raid_started")
 	s.refuses("sue", Unmute{User: "sue"}, ErrSilenced)
 	s.refuses("lou", Request{}, ErrForbidden)
 	s.refuses("lou", TakeLink{linkKey}, ErrForbidden)
-	s.do("ada", Rotate{}, EventRotationStarted)
-	s.do("ada", SetRole{"carl", rotunda.Speaker}, EventRole, EventMutedAll)
-	s.do("ada", Unsilence{"carl"}, EventUnsilenced)
-	s.do("carl", Unmute{User: "carl"}, EventUnmuted)
+	s.do("ada", Rotate{}, "rotation_started")
+	s.do("ada", SetRole{"carl", rotunda.Speaker}, "role", "muted_all")
+	s.do("ada", Unsilence{"carl"}, "unsilenced")
+	s.do("carl", Unmute{User: "carl"}, "unmuted")
 	checkSnapshot(t, s.State)
 
 	began := s.State.RaidSince
@@ -93,8 +93,8 @@ func TestRaid(t *testing.T) {
 		t.Errorf("a new guest takes part after waiting: %v", err)
 	}
 
-	s.do("ada", EndRaid{}, EventRaidEnded, EventTurn)
-	s.do("sue", Unmute{User: "sue"}, EventUnmuted)
+	s.do("ada", EndRaid{}, "raid_ended", "turn")
+	s.do("sue", Unmute{User: "sue"}, "unmuted")
 	s.refuses("sam", Unmute{User: "sam"}, ErrSilenced)
 	if diff := cmp.Diff(policy, s.State.Details.Policy); diff != "" {
 		t.Errorf("the raid changed the policy:\n%s", diff)
@@ -105,13 +105,13 @@ func TestRaid(t *testing.T) {
 func TestSilenceAndRaidOffline(t *testing.T) {
 	for _, cmd := range []Command{Mute{User: "sue", Hold: true}, StartRaid{}} {
 		s := castScene(t)
-		s.do("ada", MuteAll{}, EventMutedAll)
+		s.do("ada", MuteAll{}, "muted_all")
 		offline, err := s.Restrict(s.now, who("cole"), cmd)
 		if err != nil || len(offline) != 1 {
 			t.Fatalf("%T: %v, %v", cmd, offline, err)
 		}
 		offline[0].ID = "decision-0"
-		s.do("sue", Unmute{User: "sue"}, EventUnmuted)
+		s.do("sue", Unmute{User: "sue"}, "unmuted")
 		adopted := s.State.Adopt(offline)
 		if fold(s.State, adopted); !s.State.Muted("sue") || !s.State.Silenced("sue") || adopted[0].ByName != "cole" {
 			t.Errorf("%T: adopted as %+v", cmd, adopted)
@@ -129,37 +129,37 @@ func TestHasCeiling(t *testing.T) {
 			}
 		}
 	}
-	s.do("cole", Exempt{"sue", true}, EventExempted)
+	s.do("cole", Exempt{"sue", true}, "exempted")
 	want(map[rotunda.UserID]bool{"ada": false, "cole": false, "sue": false, "sam": true, "lou": true})
-	s.do("sue", SetRole{"sue", rotunda.Listener}, EventRole)
+	s.do("sue", SetRole{"sue", rotunda.Listener}, "role")
 	want(map[rotunda.UserID]bool{"sue": true})
 	s.refuses("ada", Edit{Policy: PolicyEdit{"loudnessCeiling": Ceiling("loud")}}, ErrInvalid)
-	s.do("ada", Edit{Policy: PolicyEdit{"loudnessCeiling": CeilingOff}}, EventEdited)
+	s.do("ada", Edit{Policy: PolicyEdit{"loudnessCeiling": CeilingOff}}, "edited")
 	want(map[rotunda.UserID]bool{"sam": false})
 }
 
 func TestExemptionBeforeTheStage(t *testing.T) {
 	s := castScene(t)
-	s.do("cole", Exempt{"lou", true}, EventExempted)
-	s.do("cole", Exempt{"lou", false}, EventUnexempted)
-	s.do("cole", Exempt{"lou", true}, EventExempted)
+	s.do("cole", Exempt{"lou", true}, "exempted")
+	s.do("cole", Exempt{"lou", false}, "unexempted")
+	s.do("cole", Exempt{"lou", true}, "exempted")
 	for reader, sees := range map[rotunda.UserID]bool{"ada": true, "lou": true, "sam": false, "": false} {
-		if got := s.State.ViewFor(reader).Exempted; (len(got) == 1) != sees || s.State.hides(Event{Type: EventExempted, User: "lou"}, reader) == sees {
+		if got := s.State.ViewFor(reader).Exempted; (len(got) == 1) != sees || (EventExempted{User: "lou"}).hiddenFrom(s.State, reader) == sees {
 			t.Errorf("%q sees the exemptions %v, want visible = %t", reader, got, sees)
 		}
 	}
-	s.do("ada", Invite{User: "lou"}, EventInvited)
-	s.do("lou", Accept{}, EventAccepted)
+	s.do("ada", Invite{User: "lou"}, "invited")
+	s.do("lou", Accept{}, "accepted")
 	if s.State.HasCeiling("lou") || len(s.State.exempted) > 0 {
 		t.Error("the exemption has not moved to the stage")
 	}
 	for i := range exemptedMax {
-		s.do("ada", Exempt{rotunda.UserID(fmt.Sprint("user", i)), true}, EventExempted)
+		s.do("ada", Exempt{rotunda.UserID(fmt.Sprint("user", i)), true}, "exempted")
 	}
 	s.refuses("ada", Exempt{"another", true}, ErrFull)
-	s.do("ada", Remove{User: "user0", Ban: true}, EventRemoved)
+	s.do("ada", Remove{User: "user0", Ban: true}, "removed")
 	s.refuses("ada", Exempt{"user0", true}, ErrConflict)
-	s.do("ada", Exempt{"another", true}, EventExempted)
+	s.do("ada", Exempt{"another", true}, "exempted")
 }
 
 func TestStandInKeepsTheCeilingOfTheEarlierRole(t *testing.T) {
@@ -178,7 +178,7 @@ func TestStandInKeepsTheCeilingOfTheEarlierRole(t *testing.T) {
 
 func TestOwnerIsNoLookalikeOfAStandIn(t *testing.T) {
 	s := withStandIn(t, rotunda.Speaker).s
-	s.applyName(Event{HostName: s.NameOf(s.Owner())})
+	EventEdited{HostName: s.NameOf(s.Owner())}.apply(s, Header{})
 	if stage := s.View().Participants; !stage[s.Host].Lookalike || stage[s.Owner()].Lookalike {
 		t.Errorf("the stage is %+v, want only the stand-in marked", stage)
 	}
@@ -208,21 +208,21 @@ func TestBanHintsOutlastAnOccurrence(t *testing.T) {
 
 func TestSilencedCallerGetsNoTurn(t *testing.T) {
 	s := castScene(t)
-	s.do("ada", DenyAll{}, EventDeniedAll)
-	s.do("ada", Rotate{Turn: 60}, EventRotationStarted)
-	s.do("xen", Request{}, EventRequested, EventTurn)
-	s.do("cole", Mute{User: "xen", Hold: true}, EventMuted)
-	s.do("node", Tick{}, EventTurnEnded)
-	s.do("xen", Request{}, EventRequested)
-	s.do("yul", Request{}, EventRequested, EventTurn)
-	s.do("ada", NextTurn{}, EventTurnEnded)
+	s.do("ada", DenyAll{}, "denied_all")
+	s.do("ada", Rotate{Turn: 60}, "rotation_started")
+	s.do("xen", Request{}, "requested", "turn")
+	s.do("cole", Mute{User: "xen", Hold: true}, "muted")
+	s.do("node", Tick{}, "turn_ended")
+	s.do("xen", Request{}, "requested")
+	s.do("yul", Request{}, "requested", "turn")
+	s.do("ada", NextTurn{}, "turn_ended")
 	for reader, sees := range map[rotunda.UserID]bool{"ada": true, "cole": true, "xen": true, "yul": false, "": false} {
 		if got := s.State.ViewFor(reader).Silenced; (len(got) == 1) != sees {
 			t.Errorf("%q sees the silenced listeners %v", reader, got)
 		}
 	}
 	before := s.State.Clone()
-	s.do("cole", Unsilence{"xen"}, EventUnsilenced, EventTurn)
+	s.do("cole", Unsilence{"xen"}, "unsilenced", "turn")
 	if !s.State.OwnChanged(before, "xen") || len(before.ViewOwn(Reader{User: "xen"}).Silenced) != 1 {
 		t.Error("the listener's own view does not follow the silence")
 	}

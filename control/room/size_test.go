@@ -39,7 +39,7 @@ func TestEverythingFitsTheLog(t *testing.T) {
 		for _, e := range events {
 			b, err := json.Marshal(e)
 			if err != nil || len(b)+eventlog.IDMax > eventlog.DataMax {
-				t.Errorf("%s has %d bytes, %v", e.Type, len(b), err)
+				t.Errorf("%s has %d bytes, %v", e.Type(), len(b), err)
 			}
 		}
 		fold(s, events)
@@ -92,32 +92,32 @@ func TestFullRoomHasASnapshot(t *testing.T) {
 		return rotunda.UserID(fmt.Sprintf("%s_%08x", kind, uint32(i)*2654435761))
 	}
 	for i := range BansMax {
-		add(Event{Type: EventRemoved, User: id("b", i), By: "ada", Ban: true})
+		add(Event{By: "ada", Body: EventRemoved{User: id("b", i), Ban: true}})
 	}
 	for i := range 2 * removalMax {
-		add(Event{Type: EventRemoved, User: id("r", i), By: "ada"})
+		add(Event{By: "ada", Body: EventRemoved{User: id("r", i)}})
 	}
 	for i := range voicesMax + 9 {
 		u := id("v", i)
-		add(Event{Type: EventApproved, User: u, Name: "Somebody", SSRC: s.ssrc(u)})
-		add(Event{Type: EventPublished, User: u, Node: "n1", Epoch: s.MicEpoch(u) + 1})
-		add(Event{Type: EventRole, User: u, By: u, Role: rotunda.Listener})
+		add(Event{Body: EventApproved{User: u, Name: "Somebody", SSRC: s.ssrc(u)}})
+		add(Event{Body: EventPublished{User: u, Node: "n1", Epoch: s.MicEpoch(u) + 1}})
+		add(Event{By: u, Body: EventRole{User: u, Role: rotunda.Listener}})
 	}
 	for i := s.queue.n; i < QueueMax; i++ {
-		add(Event{Type: EventRequested, User: id("q", i), Name: "Somebody", Note: strings.Repeat(fmt.Sprint(i, " "), 40)})
+		add(Event{Body: EventRequested{User: id("q", i), Name: "Somebody", Note: strings.Repeat(fmt.Sprint(i, " "), 40)}})
 	}
 	for i := range 2 * warnedMax {
-		add(Event{Type: EventWarned, User: id("w", i), By: "ada", Reason: strings.Repeat(fmt.Sprint(i, " "), 40)})
+		add(Event{By: "ada", Body: EventWarned{User: id("w", i), Reason: strings.Repeat(fmt.Sprint(i, " "), 40)}})
 	}
 	for i := range 2 * InvitationsMax {
-		add(Event{Type: EventInvited, User: id("i", i), By: "ada"})
-		add(Event{Type: EventDeclined, User: id("i", i)})
+		add(Event{By: "ada", Body: EventInvited{User: id("i", i)}})
+		add(Event{Body: EventDeclined{User: id("i", i)}})
 	}
 	for i := range 2 * adoptedMax {
-		add(Event{Type: EventMuted, User: "sue", Fact: true, ID: fmt.Sprintf("%020d-0", i)})
+		add(Event{Fact: true, ID: fmt.Sprintf("%020d-0", i), Body: EventMuted{User: "sue"}})
 	}
 	for i := range ReportsMax {
-		add(Event{Type: EventReported, By: id("a", i)})
+		add(Event{By: id("a", i), Body: EventReported{}})
 	}
 	if err := s.CheckInvariants(); err != nil {
 		t.Fatal(err)

@@ -40,22 +40,12 @@ func (s *State) CheckCaptioner(u rotunda.UserID) error {
 	return nil
 }
 
-// trackStandIn updates StandIn, and marks what a temporary host shows. It must be called before e is applied.
-func (s *State) trackStandIn(e Event) {
+// trackStandIn updates StandIn before u becomes the host. owns is set if that also makes u the owner.
+func (s *State) trackStandIn(u rotunda.UserID, owns bool) {
 	switch {
-	case e.Type == EventQuestionShown:
-		s.Questions.Temporary = s.Temporary(e.By)
-	case e.Type == EventPollOpened && e.Poll != nil && s.Temporary(e.By):
-		s.Polls.Temporary = append(slices.Clip(s.Polls.Temporary), e.Poll.ID)
-	case e.Type == EventPollRemoved && e.PollTotals != nil && slices.Contains(s.Polls.Temporary, e.PollTotals.ID):
-		s.Polls.Temporary = append([]PollID(nil), slices.DeleteFunc(slices.Clone(s.Polls.Temporary), func(id PollID) bool { return id == e.PollTotals.ID })...)
-	}
-	appoints := (e.Type == EventRole || e.Type == EventClaimed) && e.Role == rotunda.Host
-	switch {
-	case !appoints && (e.Type != EventSucceeded || e.User == s.Host || !s.Role(e.User).OnStage()):
-	case e.User == s.Owner(), e.Type == EventClaimed, appoints && !s.standsIn(e.By):
+	case owns || u == s.Owner():
 		s.StandIn = StandIn{}
-	case s.Role(e.User) == rotunda.Cohost:
+	case s.Role(u) == rotunda.Cohost:
 		s.StandIn = StandIn{s.Owner(), rotunda.Cohost}
 	default:
 		s.StandIn = StandIn{s.Owner(), rotunda.Speaker}
@@ -159,15 +149,15 @@ func (c Edit) rewrites(d Details) bool {
 // returnToOwner makes the owner the host just before the room ends, so that the ended room is listed under their name.
 func (d *draft) returnToOwner() {
 	if owner := d.StandIn.For; d.Role(owner).OnStage() {
-		d.emitAsNode(Event{Type: EventSucceeded, User: owner, Role: rotunda.Host, Former: d.demoted(owner), Reason: SuccessionEnded})
+		d.emitAsNode(EventSucceeded{User: owner, Role: rotunda.Host, Former: d.demoted(owner), Reason: SuccessionEnded})
 	} else if d.awaitsOwner(owner) && d.place() == nil {
-		d.emitAsNode(Event{Type: EventRole, User: owner, Name: d.called(owner, ""), SSRC: d.ssrc(owner), Role: rotunda.Host, Former: d.demoted(owner)})
+		d.emitAsNode(EventRole{User: owner, Name: d.called(owner, ""), SSRC: d.ssrc(owner), Role: rotunda.Host, Former: d.demoted(owner)})
 	}
 }
 
 // removeTemporaryPolls deletes the polls that a temporary host opened, just before the room ends.
 func (d *draft) removeTemporaryPolls() {
 	for _, id := range d.Polls.Temporary {
-		d.emitAsNode(Event{Type: EventPollRemoved, PollTotals: &PollTotals{ID: id}})
+		d.emitAsNode(EventPollRemoved{PollTotals: PollTotals{ID: id}})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -304,8 +305,9 @@ func refusal(err error) string {
 	return err.Error()
 }
 
-func happened(e Event) string {
-	switch e.Type {
+func happened(event Event) string {
+	e := event.View()
+	switch b := event.Body.(type) {
 	case EventCreated, EventStarted, EventEdited, EventLocked, EventUnlocked, EventHeld, EventSpoke, EventRotationStopped:
 		return string(e.Type)
 	case EventEnded:
@@ -322,7 +324,7 @@ func happened(e Event) string {
 		return "muted " + strings.Trim(fmt.Sprint(e.Users), "[]")
 	case EventRemoved:
 		switch {
-		case e.Bar != "":
+		case b.Bar != "":
 			return fmt.Sprintf("banned %s everywhere", e.User)
 		case e.Ban:
 			return fmt.Sprintf("banned %s", e.User)
@@ -331,22 +333,22 @@ func happened(e Event) string {
 	case EventWarned:
 		return fmt.Sprintf("warned %s %d", e.User, e.Count)
 	case EventPublished:
-		return fmt.Sprintf("%s %s at %s@%d", e.Type, e.User, e.Node, e.Epoch)
+		return fmt.Sprintf("%s %s at %s@%d", e.Type, e.User, b.Node, b.Epoch)
 	case EventGone:
-		return fmt.Sprintf("gone %s", e.Node)
+		return fmt.Sprintf("gone %s", b.Node)
 	case EventHomed:
-		return fmt.Sprintf("home %s@%d", e.Node, e.Epoch)
+		return fmt.Sprintf("home %s@%d", b.Node, b.Epoch)
 	case EventStandby:
-		if e.Node == "" {
+		if b.Node == "" {
 			return "nobody stands by"
 		}
-		return fmt.Sprintf("standby %s@%d", e.Node, e.Epoch)
+		return fmt.Sprintf("standby %s@%d", b.Node, b.Epoch)
 	case EventRefreshed:
 		return fmt.Sprintf("refreshed %d joined", e.Joined)
 	case EventPinProposed, EventPinned, EventPinMoved, EventUnpinned:
-		return fmt.Sprintf("%s %s", e.Type, e.Pin)
+		return fmt.Sprintf("%s %s", e.Type, reflect.ValueOf(b).FieldByName("Pin"))
 	case EventRotationStarted:
-		return fmt.Sprintf("rotation of %ds", e.Turn)
+		return fmt.Sprintf("rotation of %ds", b.Turn)
 	case EventTurn, EventTurnExtended:
 		return fmt.Sprintf("%s %s", e.Type, e.User)
 	}

@@ -9,7 +9,7 @@ import (
 	"rotunda/internal/instant"
 )
 
-// Why the host's role passed on: Event.Reason of EventSucceeded.
+// Why the host's role passed on: the Reason of an EventSucceeded.
 const (
 	SuccessionAway     = "away"     // the host was away for longer than the policy's hold
 	SuccessionReturned = "returned" // a host who had been away is back in time
@@ -82,7 +82,7 @@ func (s *State) cohosts(u rotunda.UserID) int {
 
 // succeed makes next, who is on stage, the host.
 func (d *draft) succeed(next rotunda.UserID, reason string) {
-	d.emitAsNode(Event{Type: EventSucceeded, User: next, Role: rotunda.Host, Former: d.demoted(next), Reason: reason})
+	d.emitAsNode(EventSucceeded{User: next, Role: rotunda.Host, Former: d.demoted(next), Reason: reason})
 	d.follow(next)
 }
 
@@ -90,7 +90,7 @@ func (d *draft) succeed(next rotunda.UserID, reason string) {
 func (d *draft) replaceHost() {
 	next := d.successors()
 	if len(next) == 0 {
-		d.emit(Event{Type: EventEnded, Reason: EndedHostRemoved})
+		d.emit(EventEnded{Reason: EndedHostRemoved})
 		return
 	}
 	heir, there := d.heir()
@@ -100,47 +100,23 @@ func (d *draft) replaceHost() {
 	d.succeed(heir, SuccessionRemoved)
 }
 
-func (s *State) applySucceeded(e Event) {
-	before := s.stage[s.Host]
-	if before.User == e.User || !s.stage[e.User].Role.OnStage() {
-		return // no log of ours says so; whatever another one says, there is one host
-	}
-	away := instant.Later(s.awayFrom(), cmp.Or(s.HeldSince, e.At).Add(-s.Details.Policy.HostHold.Duration())) // the clock may have stepped since
-	s.promote(e)
-	switch e.Reason {
-	case SuccessionAway:
-		until := away.Add(s.Details.Policy.ReturnMax.Duration())
-		kept := slices.DeleteFunc(slices.Clone(s.formers), func(f former) bool { return f.until.Before(e.At) || f.user == e.User })
-		s.formers = append(kept, former{before.User, until})
-	case SuccessionReturned:
-		// Those who lost the room after the one who is back have no claim to it any more.
-		if i := slices.IndexFunc(s.formers, func(f former) bool { return f.user == e.User }); i >= 0 {
-			s.formers = s.formers[:i:i]
-		}
-	default:
-		s.disown(e.User)
-	}
-	if s.StandIn.For == "" {
-		s.formers = nil // a stand-in has no claim against the owner
-	}
-}
-
-// promote makes e.User, who is on stage, the host, and the host before what e says.
-func (s *State) promote(e Event) {
-	if s.Host == e.User {
+// promote makes u, who is on stage, the host. The previous host gets the role former, or becomes a co-host if that is empty.
+func (s *State) promote(h Header, u rotunda.UserID, former rotunda.Role) {
+	if s.Host == u {
 		return
 	}
 	s.change(s.Host, func(p *Participant) {
-		p.Role, p.Appointed = cmp.Or(e.Former, rotunda.Cohost), 0
+		p.Role, p.Appointed = cmp.Or(former, rotunda.Cohost), 0
 		if p.Role == rotunda.Cohost {
-			p.Appointed = e.Seq
+			p.Appointed = h.Seq
 		}
 	})
-	s.Host, s.HostSince, s.HeldSince = e.User, e.At, time.Time{}
-	s.setSilenced(e.User, false)
-	s.change(e.User, func(p *Participant) { p.Role, p.Appointed = rotunda.Host, 0 })
-	s.restartHold(e.At)
-	s.endTurn(e.User, e.At)
+	s.Host, s.HostSince = u, h.At
+	s.HeldSince = time.Time{}
+	s.setSilenced(u, false)
+	s.change(u, func(p *Participant) { p.Role, p.Appointed = rotunda.Host, 0 })
+	s.restartHold(h.At)
+	s.endTurn(u, h.At)
 }
 
 // restartHold gives a host who is away the whole hold again, when the room starts or becomes theirs.
@@ -219,12 +195,57 @@ func (s *State) hostDue() time.Time {
 func (d *draft) passOn() {
 	switch next, ok := d.heir(); {
 	case !d.HeldSince.IsZero():
-		d.emitAsNode(Event{Type: EventEnded, Reason: EndedEmpty})
+		d.emitAsNode(EventEnded{Reason: EndedEmpty})
 	case !d.stage[d.Host].heardOf():
-		d.emitAsNode(Event{Type: EventAbsent, User: d.Host})
+		d.emitAsNode(EventAbsent{User: d.Host})
 	case ok:
 		d.succeed(next, SuccessionAway)
 	default:
-		d.emitAsNode(Event{Type: EventHeld})
+		d.emitAsNode(EventHeld{})
 	}
 }
+
+func init() {
+	declare[EventSucceeded]("succeeded", public|urgent|recorded)
+	declare[EventHeld]("held", public)
+}
+
+// EventSucceeded makes a user the host automatically, for a reason such as SuccessionAway.
+type EventSucceeded struct {
+	affected
+	roleChange
+	cause
+}
+
+func (e EventSucceeded) apply(s *State, h Header) {
+	s.trackCohosts(e.User, e.Role, false)
+	before := s.stage[s.Host]
+	if before.User == e.User || !s.stage[e.User].Role.OnStage() {
+		return // no log of ours says so; whatever another one says, there is one host
+	}
+	s.trackStandIn(e.User, false)
+	away := instant.Later(s.awayFrom(), cmp.Or(s.HeldSince, h.At).Add(-s.Details.Policy.HostHold.Duration())) // the clock may have stepped since
+	s.promote(h, e.User, e.Former)
+	switch e.Reason {
+	case SuccessionAway:
+		until := away.Add(s.Details.Policy.ReturnMax.Duration())
+		kept := slices.DeleteFunc(slices.Clone(s.formers), func(f former) bool { return f.until.Before(h.At) || f.user == e.User })
+		s.formers = append(kept, former{before.User, until})
+	case SuccessionReturned:
+		// Those who lost the room after the one who is back have no claim to it any more.
+		i := slices.IndexFunc(s.formers, func(f former) bool { return f.user == e.User })
+		if i >= 0 {
+			s.formers = s.formers[:i:i]
+		}
+	default:
+		s.disown(e.User)
+	}
+	if s.StandIn.For == "" {
+		s.formers = nil // a stand-in has no claim against the owner
+	}
+}
+
+// EventHeld puts the room on hold, because the host is away and has no successor.
+type EventHeld struct{}
+
+func (EventHeld) apply(s *State, h Header) { s.HeldSince = h.At }

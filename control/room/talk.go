@@ -68,15 +68,23 @@ func (c Speaking) decide(d *draft) error {
 	case d.Phase == Live && d.now.Before(d.spokeAt.Add(SpeakingEvery)):
 		return fmt.Errorf("less than %v after the last report: %w", SpeakingEvery, ErrConflict)
 	}
-	d.emit(Event{Type: EventSpoke, Talk: talk, Totals: c.Totals, Count: d.sampleCount(c.Heard, c.Listeners, c.Peak)})
+	d.emit(EventSpoke{Talk: talk, Totals: c.Totals, Count: d.sampleCount(c.Heard, c.Listeners, c.Peak)})
 	return nil
 }
 
-func (s *State) applySpoke(e Event) {
-	s.spokeAt, s.totals = e.At, s.totals.merge(e.Totals)
-	if e.Count > 0 { // older homes do not say it
-		s.applyAudienceSample(e)
-	}
+func init() {
+	declare[EventSpoke]("spoke", public)
+}
+
+// EventSpoke adds the talk time since the home's last report.
+type EventSpoke struct {
+	statistics
+	Talk map[rotunda.UserID]Seconds `json:"talk,omitempty"`
+}
+
+func (e EventSpoke) apply(s *State, h Header) {
+	s.spokeAt = h.At
+	s.addStatistics(e.statistics, h.At)
 	for u, n := range e.Talk {
 		s.talked(u, func(t *Talk) { t.Spoke += max(0, n.Duration()) })
 	}

@@ -9,7 +9,7 @@ import (
 	"rotunda/internal/instant"
 )
 
-// Why a node ended a room: Event.Reason of EventEnded.
+// Why a node ended a room: the Reason of an EventEnded.
 const (
 	EndedEmpty       = "nobody on stage"
 	EndedUnstarted   = "not started"
@@ -84,7 +84,7 @@ func (c Tick) decide(d *draft) error {
 		case due.Equal(d.backstageDue()):
 			d.closeBackstage(d.emitAsNode)
 		case d.Phase == Scheduled:
-			d.emitAsNode(Event{Type: EventEnded, Reason: EndedUnstarted})
+			d.emitAsNode(EventEnded{Reason: EndedUnstarted})
 		case due.Equal(d.hostDue()):
 			d.passOn()
 		default:
@@ -105,9 +105,9 @@ func (d *draft) settle() {
 }
 
 // emitAsNode adds an event that nobody asked for: it follows from the others, or from the time.
-func (d *draft) emitAsNode(e Event) {
+func (d *draft) emitAsNode[B Body](body B) {
 	by := d.actor
 	d.actor = Actor{System: true}
-	d.emit(e)
+	d.emit(body)
 	d.actor = by
 }

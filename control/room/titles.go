@@ -56,18 +56,15 @@ func (c Edit) decideScoped(d *draft) error {
 	return nil
 }
 
-// trackTitles remembers the room's own title during chapters, and restores it at the end. It must be called before e is applied.
-func (s *State) trackTitles(e Event) {
+// trackTitle remembers the room's own title during chapters. It must be called before an edit sets the title.
+func (s *State) trackTitle(next Chapter, scope TitleScope) {
 	switch {
-	case e.Type == EventEnded:
-		s.Details.Title, s.titles.Room = s.ownTitle(), ""
-	case e.Type != EventEdited || e.Details == nil:
-	case e.TitleScope == TitleOfChapter:
+	case scope == TitleOfChapter:
 		s.titles.Room = s.ownTitle()
 		if len(s.titles.Chapters) < ChaptersMax {
-			s.titles.Chapters = append(slices.Clone(s.titles.Chapters), Chapter{e.At, e.Details.Title})
+			s.titles.Chapters = append(slices.Clone(s.titles.Chapters), next)
 		}
-	case e.TitleScope == TitleOfRoom, e.Details.Title != s.Details.Title:
+	case scope == TitleOfRoom, next.Title != s.Details.Title:
 		s.titles.Room = ""
 	}
 }

@@ -1,6 +1,7 @@
 package room
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -20,8 +21,8 @@ func TestTotals(t *testing.T) {
 		}
 		for _, e := range events {
 			s.Apply(e)
-			if got := e.For(s, "bob").Totals; got != (Totals{}) {
-				t.Errorf("a listener sees totals %v in the %s event", got, e.Type)
+			if got := shownTo(t, s, e, "bob"); strings.Contains(got, "attended") {
+				t.Errorf("a listener sees totals in the event %s", got)
 			}
 		}
 	}

@@ -3,6 +3,8 @@ package room
 import (
 	"slices"
 	"time"
+
+	"rotunda"
 )
 
 // How quickly requests to speak are answered is judged by the latest ones.
@@ -80,18 +82,15 @@ func (p *pace) took(d time.Duration) {
 	p.Took = append(slices.Clone(p.Took[from:]), min(max(0, d), answerMax))
 }
 
-// answer takes e.User out of the queue because their request has an answer: a place on stage, or none. Where turns are taken,
+// answer takes u out of the queue because their request has an answer: a place on stage, or none. Where turns are taken,
 // it is turns that say how quickly the queue moves.
-func (s *State) answer(e Event) {
-	if !s.queue.has(e.User) {
+func (s *State) answer(u rotunda.UserID, at time.Time) {
+	if !s.queue.has(u) {
 		return
 	}
 	if s.Rotation.Turn == 0 {
-		s.pace.took(e.At.Sub(s.pace.Since))
+		s.pace.took(at.Sub(s.pace.Since))
 	}
-	s.pace.Since = e.At
-	s.queue.drop(e.User)
+	s.pace.Since = at
+	s.queue.drop(u)
 }
-
-// repace forgets how quickly the queue moved, because from e on it moves in another way.
-func (s *State) repace(e Event) { s.pace = pace{Since: e.At} }

@@ -36,20 +36,31 @@ func (c AddWithdrawalKey) decide(d *draft) error {
 	case keys[u] == nil && len(keys) >= voicesMax:
 		return fmt.Errorf("%d users have withdrawal keys: %w", voicesMax, ErrFull)
 	case !slices.Contains(keys[u], withdrawalHash(c.Key)):
-		d.emit(Event{Type: EventRecordKey, User: u, Note: withdrawalHash(c.Key)})
+		d.emit(EventRecordKey{User: u, Hash: withdrawalHash(c.Key)})
 	}
 	return nil
 }
 
 func withdrawalHash(key string) string { return proof(key)[:withdrawalHashLen] }
 
-func (r *Recording) addWithdrawalKey(u rotunda.UserID, hash string) {
-	hashes := append(slices.Clone(r.WithdrawalKeys[u]), hash)
+func init() {
+	declare[EventRecordKey]("recording_key_added", 0)
+}
+
+// EventRecordKey adds a withdrawal key.
+type EventRecordKey struct {
+	target
+	Hash string `json:"note,omitempty"`
+}
+
+func (e EventRecordKey) apply(s *State, _ Header) {
+	r := &s.Recording
+	hashes := append(slices.Clone(r.WithdrawalKeys[e.User]), e.Hash)
 	if len(hashes) > withdrawalKeysMax {
 		hashes = slices.Delete(hashes, 1, 2)
 	}
 	r.WithdrawalKeys = maps.Clone(r.WithdrawalKeys)
-	put(&r.WithdrawalKeys, u, hashes)
+	put(&r.WithdrawalKeys, e.User, hashes)
 }
 
 // IsWithdrawalKey reports whether key withdraws u's consent in this room.

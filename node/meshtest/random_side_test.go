@@ -174,7 +174,7 @@ func (s *sideRoom) backstage() (check func()) {
 		}
 		state := room.New(s.id)
 		for _, e := range s.events(s.id) {
-			if state.Apply(e); e.Type == room.EventStarted {
+			if state.Apply(e); e.Is[room.EventStarted]() {
 				s.history.mu.Lock()
 				s.sideStart, s.sideHome = period{from, time.Now()}, state.Home
 				s.history.mu.Unlock()

@@ -175,24 +175,21 @@ func restricted(before *room.State, c control.Change) map[decision]time.Time {
 	}
 	lost := map[loss]bool{}
 	for _, e := range append(slices.Clip(c.OfflineEvents), c.Event) {
-		users := []rotunda.UserID{e.User}
-		takes := func(rotunda.UserID) bool { return false }
-		switch e.Type {
-		case room.EventMutedAll:
-			users, takes = e.Users, func(u rotunda.UserID) bool { return !before.Muted(u) }
+		users, kind := []rotunda.UserID{e.User()}, e.Type()
+		takes := func(u rotunda.UserID) bool { return !before.Muted(u) }
+		switch b := e.Body.(type) {
 		case room.EventMuted:
-			takes = func(u rotunda.UserID) bool { return !before.Muted(u) }
+		case room.EventMutedAll:
+			users, kind = b.Users, room.Event{Body: room.EventMuted{}}.Type()
 		case room.EventRole:
-			takes = func(u rotunda.UserID) bool { return !e.Role.OnStage() && before.Role(u).OnStage() }
+			takes = func(u rotunda.UserID) bool { return !b.Role.OnStage() && before.Role(u).OnStage() }
 		case room.EventRemoved:
 			takes = func(u rotunda.UserID) bool {
 				r, removed := before.Removed(u)
 				return !removed || !r.Ban && r.At.Add(enforceFor).Before(e.At)
 			}
-		}
-		kind := e.Type
-		if kind == room.EventMutedAll {
-			kind = room.EventMuted
+		default:
+			continue
 		}
 		for _, u := range users {
 			if l := (loss{kind, u}); takes(u) && !lost[l] {
@@ -207,7 +204,7 @@ func restricted(before *room.State, c control.Change) map[decision]time.Time {
 func (r *server) withholdRemoved(c control.Change) {
 	now := time.Now()
 	for _, e := range append(slices.Clip(c.OfflineEvents), c.Event) {
-		if ssrc := r.state.SSRC(e.User); e.Type == room.EventRemoved && ssrc != 0 && r.cfg.Mesh.Correct(now).Sub(e.At) < historyAge {
+		if ssrc := r.state.SSRC(e.User()); e.Is[room.EventRemoved]() && ssrc != 0 && r.cfg.Mesh.Correct(now).Sub(e.At) < historyAge {
 			r.withholdFromRewind(now, ssrc)
 		}
 	}
@@ -230,8 +227,8 @@ func (r *server) enforce(was *room.State, c control.Change) {
 			mics[d.user] = m
 		}
 	}
-	if c.Event.Type == room.EventUnmuted {
-		r.enforced.finish(time.Now(), c.Event.User, r.cfg.Mesh.Local(c.Event.At))
+	if c.Event.Is[room.EventUnmuted]() {
+		r.enforced.finish(time.Now(), c.Event.User(), r.cfg.Mesh.Local(c.Event.At))
 	}
 	r.reconcile()
 	r.withholdRemoved(c)

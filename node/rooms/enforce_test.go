@@ -56,12 +56,13 @@ func TestDuplicateDecisionCountsOnce(t *testing.T) {
 		next.Apply(e)
 		return next
 	}
-	s = apply(s, room.Event{Type: room.EventCreated, At: at, User: "ada", SSRC: 1, Node: "n1", Details: &room.Details{Title: "T"}})
-	s = apply(s, room.Event{Type: room.EventAccepted, At: at, User: "bob", SSRC: 2})
-	s = apply(s, room.Event{Type: room.EventUnmuted, At: at, User: "bob"})
-	for _, kind := range []room.EventType{room.EventMuted, room.EventRemoved} {
-		event := room.Event{ID: "event", Type: kind, At: at, User: "bob"}
-		offline := room.Event{ID: "fact", Type: kind, At: at.Add(150 * time.Millisecond), User: "bob", Fact: true}
+	s = apply(s, room.Event{At: at, Body: room.EventCreated{User: "ada", SSRC: 1, Node: "n1", Details: &room.Details{Title: "T"}}})
+	s = apply(s, room.Event{At: at, Body: room.EventAccepted{User: "bob", SSRC: 2}})
+	s = apply(s, room.Event{At: at, Body: room.EventUnmuted{User: "bob"}})
+	for _, body := range []room.Body{room.EventMuted{User: "bob"}, room.EventRemoved{User: "bob"}} {
+		event := room.Event{ID: "event", At: at, Body: body}
+		kind := event.Type()
+		offline := room.Event{ID: "fact", At: at.Add(150 * time.Millisecond), Fact: true, Body: body}
 		for _, order := range [][2]room.Event{{event, offline}, {offline, event}} {
 			first := control.Change{State: apply(s, order[0]), Event: order[0]}
 			if got := restricted(s, first); len(got) != 1 || got[decision{order[0].ID, "bob"}] != order[0].At {

@@ -60,17 +60,17 @@ func TestReplacedHomeAppliesMutes(t *testing.T) {
 		r.advance(next)
 		r.reconcile()
 	}
-	mute := func(u rotunda.UserID) room.Event { return room.Event{Type: room.EventMuted, User: u, By: "ada"} }
-	apply(mute("eve"), room.Event{Type: room.EventHomed, Node: "elsewhere", Epoch: r.state.Epoch + 1})
+	mute := func(u rotunda.UserID) room.Event { return room.Event{By: "ada", Body: room.EventMuted{User: u}} }
+	apply(mute("eve"), room.Event{Body: room.EventHomed{Node: "elsewhere", Epoch: r.state.Epoch + 1}})
 	if _, leaving := r.leaving[old]; !leaving || r.home != nil {
 		t.Fatal("the old home is not running")
 	}
 	mixed("ada", "ben", "cyd")
 	apply(mute("ben"))
 	mixed("ada", "cyd")
-	apply(room.Event{Type: room.EventRemoved, User: "cyd", By: "ada"})
+	apply(room.Event{By: "ada", Body: room.EventRemoved{User: "cyd"}})
 	mixed("ada")
-	apply(room.Event{Type: room.EventUnmuted, User: "ben"})
+	apply(room.Event{Body: room.EventUnmuted{User: "ben"}})
 	mixed("ada") // a replaced home adds no speakers
 }
 

@@ -56,8 +56,8 @@ func unmuteIfUnchanged(ctx context.Context, log unmuteLog, id rotunda.RoomID, a 
 	p, _ := newest.Participant(a.User)
 	changed := !p.Live || p.Epoch != published.MicEpoch(a.User)
 	err = log.Changes(ctx, id, published.Seq, newest.Seq, func(c control.Change) error {
-		snapshot := c.Event.Type == "" // it may hide a mute
-		changed = changed || snapshot || c.Event.User == a.User && (c.Event.Type == room.EventMuted || c.Event.Type == room.EventUnmuted)
+		snapshot := c.Event.Body == nil // it may hide a mute
+		changed = changed || snapshot || c.Event.User() == a.User && (c.Event.Is[room.EventMuted]() || c.Event.Is[room.EventUnmuted]())
 		return nil
 	})
 	if err != nil || changed {

@@ -38,7 +38,7 @@ type (
 // anonymous client, plus all invitations and bans.
 // If the result would exceed max bytes, the patch or state is omitted and Cut is set. A max of 0 means no limit.
 func Message(c control.Change, max int) ([]byte, error) {
-	if c.Event.Type == "" {
+	if c.Event.Body == nil {
 		b := AllRoomsSnapshot{Room: c.State.ID, External: c.State.External, Seq: c.State.Seq, Type: "snapshot"}
 		for _, brief := range []bool{false, true} {
 			b.State = &live.View{View: c.State.ViewAs(room.Reader{User: room.WebhookReader, Brief: brief})}
@@ -105,7 +105,7 @@ func (a *Server) ServeAll(w http.ResponseWriter, r *http.Request, c Client, from
 
 // nameOf returns the event name for a change.
 func nameOf(c control.Change) string {
-	if c.Event.Type == "" {
+	if c.Event.Body == nil {
 		return "snapshot"
 	}
 	return string(c.Event.For(c.State, room.WebhookReader).Type)

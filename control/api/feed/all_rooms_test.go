@@ -19,7 +19,8 @@ func TestMessageSizeLimit(t *testing.T) {
 		s.Apply(e)
 		return control.Change{State: s, Event: e, Before: before}
 	}
-	made := step(room.Event{Type: room.EventCreated, User: "ada", SSRC: 1, Node: "n1", External: "lesson-42", Details: &room.Details{Title: "Tides", Description: strings.Repeat("long ", 1000)}})
+	details := &room.Details{Title: "Tides", Description: strings.Repeat("long ", 1000)}
+	made := step(room.Event{Body: room.EventCreated{User: "ada", SSRC: 1, Node: "n1", External: "lesson-42", Details: details}})
 	for _, c := range []control.Change{made, {State: s}} {
 		for _, max := range []int{0, 20_000, 1000} {
 			b, err := Message(c, max)

@@ -113,7 +113,7 @@ func (f *feed) own(c control.Change, u rotunda.UserID) bool {
 		return false
 	}
 	is, waiting := c.State.HasRequested(u), c.State.Waiting()
-	if c.Event.Type == "" {
+	if c.Event.Body == nil {
 		return is && (f.brief || waiting > room.ListedMax)
 	}
 	if c.Before.HasRequested(u) == is {
@@ -123,7 +123,7 @@ func (f *feed) own(c control.Change, u rotunda.UserID) bool {
 }
 
 // told reports whether e says something to u that the shared message leaves out: why something was done to them.
-func told(e room.Event, u rotunda.UserID) bool {
+func told(e room.ViewEvent, u rotunda.UserID) bool {
 	return u != "" && e.Reason != "" && (u == e.User || u == e.By)
 }
 
@@ -131,7 +131,7 @@ func told(e room.Event, u rotunda.UserID) bool {
 // other readers are more than sharedMax changes ahead.
 func (f *feed) message(c control.Change, reader rotunda.UserID) (b []byte, behind bool, err error) {
 	to, as := room.Reader{User: reader, Brief: f.brief}, c.State.SeesAs(reader)
-	if c.Event.Type == "" && as == "" && (Personal(c.State, reader) || f.own(c, reader)) {
+	if c.Event.Body == nil && as == "" && (Personal(c.State, reader) || f.own(c, reader)) {
 		b, err = encodeSnapshot(c.State, to)
 		return b, false, err
 	}
@@ -139,7 +139,7 @@ func (f *feed) message(c control.Change, reader rotunda.UserID) (b []byte, behin
 	defer f.mu.Unlock()
 	f.newest = max(f.newest, c.State.Seq)
 	switch {
-	case c.Event.Type == "":
+	case c.Event.Body == nil:
 		b, err = f.snapshots.get(c.State, as, func() ([]byte, error) { return encodeSnapshot(c.State, room.Reader{User: as, Brief: f.brief}) })
 	case f.messages[c.State.Seq] == nil && f.newest-c.State.Seq > sharedMax:
 		behind = true
@@ -171,7 +171,7 @@ func (f *feed) sharedMessage(c control.Change, to room.Reader, as rotunda.UserID
 		shared.patch = patch
 	}
 	u := to.User
-	if group == moderators || u == "" || u != c.Event.User && u != c.Event.By && !f.own(c, u) && !c.State.OwnChanged(c.Before, u) {
+	if group == moderators || u == "" || u != c.Event.User() && u != c.Event.By && !f.own(c, u) && !c.State.OwnChanged(c.Before, u) {
 		return shared.message, nil
 	}
 	return f.personal.get(c.State, u, func() ([]byte, error) {
@@ -246,7 +246,7 @@ func encodeStep(c control.Change, to room.Reader, patch map[string]any, seen boo
 	return encodeChange(c.Event.For(c.State, to.User), patch)
 }
 
-func encodeChange(e room.Event, patch map[string]any) ([]byte, error) {
+func encodeChange(e room.ViewEvent, patch map[string]any) ([]byte, error) {
 	b, err := json.Marshal(changeOf(e, patch))
 	if err != nil {
 		return nil, fmt.Errorf("encode a change: %v", err)
@@ -254,7 +254,7 @@ func encodeChange(e room.Event, patch map[string]any) ([]byte, error) {
 	return encodeEvent(string(e.Type), e.Seq, b), nil
 }
 
-func changeOf(e room.Event, patch map[string]any) ChangeBody {
+func changeOf(e room.ViewEvent, patch map[string]any) ChangeBody {
 	return ChangeBody{Seq: e.Seq, Type: e.Type, At: e.At, By: e.By, User: e.User, Reason: e.Reason, Count: e.Count, Joined: e.Joined, Patch: patch}
 }
 
@@ -277,7 +277,8 @@ type ToldBody struct {
 
 // encodeReasons are the events that tell u why, of decisions that are not in the log. They have no id: they have no place in it.
 func encodeReasons(facts []room.Event, u rotunda.UserID) (b []byte, err error) {
-	for _, e := range facts {
+	for _, fact := range facts {
+		e := fact.View()
 		if u != e.User || !told(e, u) {
 			continue
 		}

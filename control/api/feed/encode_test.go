@@ -23,7 +23,7 @@ func TestChangesAreEncodedOnce(t *testing.T) {
 		s.Apply(e)
 		return control.Change{State: s, Event: e, Before: before}
 	}
-	made := change(room.Event{Type: room.EventCreated, User: "ada", SSRC: 1, Node: "n1", Details: &room.Details{Title: "x"}})
+	made := change(room.Event{Body: room.EventCreated{User: "ada", SSRC: 1, Node: "n1", Details: &room.Details{Title: "x"}}})
 	fs := &feeds{byRoom: map[rotunda.RoomID]*feed{}}
 	f := fs.use("r")
 	if other := fs.use("r"); other != f {
@@ -37,9 +37,9 @@ func TestChangesAreEncodedOnce(t *testing.T) {
 	if &one[0] != &two[0] {
 		t.Error("encoded twice")
 	}
-	early := change(room.Event{Type: room.EventMuted, User: "ada"})
+	early := change(room.Event{Body: room.EventMuted{User: "ada"}})
 	for range 2 * sharedMax {
-		if _, behind, err := f.message(change(room.Event{Type: room.EventUnmuted, User: "ada"}), ""); behind || err != nil {
+		if _, behind, err := f.message(change(room.Event{Body: room.EventUnmuted{User: "ada"}}), ""); behind || err != nil {
 			t.Fatalf("the foremost reader: %v %v", behind, err)
 		}
 	}
@@ -61,8 +61,8 @@ func TestChangesOutOfOrder(t *testing.T) {
 	s := room.New("r")
 	var changes []control.Change
 	for _, e := range []room.Event{
-		{Type: room.EventCreated, User: "ada", SSRC: 1, Node: "n1", Details: &room.Details{Title: "x"}},
-		{Type: room.EventUnmuted, User: "ada"}, {Type: room.EventMuted, User: "ada"}, {Type: room.EventEnded},
+		{Body: room.EventCreated{User: "ada", SSRC: 1, Node: "n1", Details: &room.Details{Title: "x"}}},
+		{Body: room.EventUnmuted{User: "ada"}}, {Body: room.EventMuted{User: "ada"}}, {Body: room.EventEnded{}},
 	} {
 		before := s
 		s = before.Clone()
@@ -102,16 +102,17 @@ func TestEventNamesCannotBreakTheStream(t *testing.T) {
 
 func BenchmarkChange(b *testing.B) {
 	s := room.New("r")
-	s.Apply(room.Event{Seq: 1, Type: room.EventCreated, User: "u0", SSRC: 1, Node: "n1", Details: &room.Details{Title: "x"}})
+	s.Apply(room.Event{Seq: 1, Body: room.EventCreated{User: "u0", SSRC: 1, Node: "n1", Details: &room.Details{Title: "x"}}})
 	for i := 1; i < 20; i++ {
-		s.Apply(room.Event{Seq: s.Seq + 1, Type: room.EventRole, User: rotunda.UserID(fmt.Sprint("u", i)), Name: "Somebody", Role: rotunda.Speaker, SSRC: rotunda.SSRC(i + 1)})
+		role := room.EventRole{User: rotunda.UserID(fmt.Sprint("u", i)), Name: "Somebody", Role: rotunda.Speaker, SSRC: rotunda.SSRC(i + 1)}
+		s.Apply(room.Event{Seq: s.Seq + 1, Body: role})
 	}
 	f := (&feeds{byRoom: map[rotunda.RoomID]*feed{}}).use("r")
 	b.ReportAllocs()
 	for b.Loop() {
-		e := room.Event{Seq: s.Seq + 1, Type: room.EventMuted, User: "u3"}
+		e := room.Event{Seq: s.Seq + 1, Body: room.EventMuted{User: "u3"}}
 		if s.Seq%2 == 0 {
-			e.Type = room.EventUnmuted
+			e.Body = room.EventUnmuted{User: "u3"}
 		}
 		next := s.Clone()
 		next.Apply(e)
@@ -181,25 +182,25 @@ func TestPatchesReproduceQueue(t *testing.T) {
 				}
 			}
 		}
-		s.Apply(room.Event{Seq: 1, Type: room.EventCreated, User: "ada", SSRC: 1, Node: "n1", Details: &room.Details{Title: "x"}})
+		s.Apply(room.Event{Seq: 1, Body: room.EventCreated{User: "ada", SSRC: 1, Node: "n1", Details: &room.Details{Title: "x"}}})
 		deliver(control.Change{State: s})
 		for i := range 210 {
-			do(room.Event{Type: room.EventRequested, User: rotunda.UserID(fmt.Sprint("u", i)), Name: "Somebody"})
+			do(room.Event{Body: room.EventRequested{User: rotunda.UserID(fmt.Sprint("u", i)), Name: "Somebody"}})
 		}
 		if check("after 210 requests"); brief && messages > 3*len(readers)+listedInBrief {
 			t.Errorf("too many messages for 210 requests: %d to %d readers", messages, len(readers))
 		}
-		do(room.Event{Type: room.EventWithdrawn, User: "u200"})
-		do(room.Event{Type: room.EventWithdrawn, User: "u0"})
-		do(room.Event{Type: room.EventApproved, User: "u1", SSRC: 2})
+		do(room.Event{Body: room.EventWithdrawn{User: "u200"}})
+		do(room.Event{Body: room.EventWithdrawn{User: "u0"}})
+		do(room.Event{Body: room.EventApproved{User: "u1", SSRC: 2}})
 		check("after withdrawals and an approval")
-		do(room.Event{Type: room.EventRole, User: "u1", Role: rotunda.Cohost})
-		do(room.Event{Type: room.EventDenied, User: "u190", By: "ada", Reason: "Later."})
-		do(room.Event{Type: room.EventRemoved, User: "u3", By: "ada"})
+		do(room.Event{Body: room.EventRole{User: "u1", Role: rotunda.Cohost}})
+		do(room.Event{By: "ada", Body: room.EventDenied{User: "u190", Reason: "Later."}})
+		do(room.Event{By: "ada", Body: room.EventRemoved{User: "u3"}})
 		check("after a denial and a removal")
-		do(room.Event{Type: room.EventDeniedAll, Count: s.Waiting()})
+		do(room.Event{Body: room.EventDeniedAll{Count: s.Waiting()}})
 		check("with an empty queue")
-		do(room.Event{Type: room.EventRequested, User: "late", Name: "Late"})
+		do(room.Event{Body: room.EventRequested{User: "late", Name: "Late"}})
 		check("after a new request")
 	}
 }

@@ -157,7 +157,7 @@ func (g *group) run(ctx context.Context) {
 func (g *group) onChange(c control.Change) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if c.Event.Type == "" {
+	if c.Event.Body == nil {
 		g.recent = nil
 	} else if g.recent = append(g.recent, c); len(g.recent) > 2*recentMax {
 		g.recent = append([]control.Change(nil), g.recent[recentMax:]...)
@@ -311,7 +311,7 @@ func (g *group) join(ctx context.Context, r *reader, after, least uint64) error 
 			return err
 		}
 	}
-	if len(missed) == 0 || missed[0].Event.Type != "" { // send the queue, unless the client just got a snapshot that includes it
+	if len(missed) == 0 || missed[0].Event.Body != nil { // send the queue, unless the client just got a snapshot that includes it
 		if err := r.write(encodeQueue(WaitBody{g.state.Wait(), g.state.QueuePosition(r.claims.User)})); err != nil {
 			return err
 		}

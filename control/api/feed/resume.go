@@ -21,8 +21,9 @@ func (a *Server) resumeAfter(ctx context.Context, s *room.State, after uint64) u
 		return 0
 	}
 	err := a.cfg.Control.Changes(ctx, s.ID, after, s.Seq, func(c control.Change) error {
-		if id := c.State.Questions.Current.ID; id != "" && !slices.Contains(s.Questions.IDs(), id) && (c.Event.Type == room.EventQuestionShown || c.Event.Type == "") ||
-			c.Event.Type == room.EventPollRemoved || a.cfg.Control.NamesDeleted(c) {
+		id := c.State.Questions.Current.ID
+		if id != "" && !slices.Contains(s.Questions.IDs(), id) && (c.Event.Is[room.EventQuestionShown]() || c.Event.Body == nil) ||
+			c.Event.Is[room.EventPollRemoved]() || a.cfg.Control.NamesDeleted(c) {
 			return errDeletedText
 		}
 		return nil

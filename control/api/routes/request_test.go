@@ -117,7 +117,7 @@ func TestRequestsOfOthers(t *testing.T) {
 	for _, e := range events {
 		s.Apply(e)
 	}
-	e := room.Event{Seq: 9, Type: room.EventApproved, By: "ada", User: "bob", Request: "ada-approves"}
+	e := room.Event{Seq: 9, By: "ada", Request: "ada-approves", Body: room.EventApproved{User: "bob"}}
 	for reader, want := range map[rotunda.UserID]string{"ada": "ada-approves", "bob": "ada-approves", "eve": "", "": ""} {
 		if got := e.For(s, reader).Request; got != want {
 			t.Errorf("%q sees request %q, want %q", reader, got, want)

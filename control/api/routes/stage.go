@@ -274,9 +274,11 @@ func (a *routes) getLog(ctx context.Context, in *logCall) (*api.PageOf[logBody],
 		if err != nil || len(events) == 0 {
 			return out, err
 		}
-		for _, e := range events {
-			if after = e.Seq; !c.Operator {
-				e = e.For(s, access.ReaderOf(c, s))
+		for _, event := range events {
+			after = event.Seq
+			e := event.View()
+			if !c.Operator {
+				e = event.For(s, access.ReaderOf(c, s))
 			}
 			if e.Type == room.EventWithheld {
 				continue
@@ -291,7 +293,7 @@ func (a *routes) getLog(ctx context.Context, in *logCall) (*api.PageOf[logBody],
 	}
 }
 
-func decisionOf(e room.Event) decision {
+func decisionOf(e room.ViewEvent) decision {
 	d := decision{
 		Seq: e.Seq, At: e.At, By: e.By, Type: e.Type, User: e.User, Users: e.Users, Name: e.Name, Role: e.Role, Ban: e.Ban, Count: e.Count,
 		Public: e.Public, Fact: e.Fact, URL: e.URL, Reason: e.Reason, Note: e.Note, Language: e.Language, Request: e.Request,
@@ -299,9 +301,6 @@ func decisionOf(e room.Event) decision {
 	}
 	if e.Details != nil {
 		d.Title, d.Policy = e.Details.Title, &e.Details.Policy
-	}
-	if e.Type == room.EventLinkOpened || e.Type == room.EventLocked {
-		d.Note = "" // the proof of the link's key, and the lock's key
 	}
 	return d
 }

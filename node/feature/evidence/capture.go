@@ -159,12 +159,12 @@ func (s *service) events(ctx context.Context, id rotunda.RoomID, o order) (all [
 	}
 	events, err := s.host.Control.LatestRecord(ctx, id, o.Seq, o.User, eventsMax)
 	for _, e := range events {
-		all = append(all, eventOf(state, e))
+		all = append(all, eventOf(state, e.View()))
 	}
 	return all, err
 }
 
-func eventOf(s *room.State, e room.Event) evidenceEvent {
+func eventOf(s *room.State, e room.ViewEvent) evidenceEvent {
 	out := evidenceEvent{
 		Seq: e.Seq, At: e.At, Type: e.Type, By: e.By, ByName: cmp.Or(e.ByName, s.NameOf(e.By)),
 		User: e.User, Name: cmp.Or(e.Name, s.NameOf(e.User)), Role: e.Role, Ban: e.Ban, Hold: e.Hold, Reason: e.Reason,

@@ -13,9 +13,9 @@ import (
 func TestLateRecorderAssumesPastSpeakers(t *testing.T) {
 	s, start := room.New("r"), time.Unix(1e9, 0)
 	for _, e := range []room.Event{
-		{Type: room.EventCreated, User: "ada", SSRC: 1}, {Type: room.EventLanguageAdded, Language: "es"}, {Type: room.EventRecording},
-		{Type: room.EventApproved, User: "bob", SSRC: 2}, {Type: room.EventPublished, User: "bob", Epoch: 1},
-		{Type: room.EventRole, User: "bob", Role: rotunda.Listener},
+		{Body: room.EventCreated{User: "ada", SSRC: 1}}, {Body: room.EventLanguageAdded{Language: "es"}}, {Body: room.EventRecording{}},
+		{Body: room.EventApproved{User: "bob", SSRC: 2}}, {Body: room.EventPublished{User: "bob", Epoch: 1}},
+		{Body: room.EventRole{User: "bob", Role: rotunda.Listener}},
 	} {
 		e.At = start
 		s.Apply(e)
@@ -27,7 +27,7 @@ func TestLateRecorderAssumesPastSpeakers(t *testing.T) {
 		}
 	}
 	check(time.Minute, true)
-	s.Apply(room.Event{Type: room.EventRecordAgreed, User: "bob", At: start.Add(time.Minute)})
+	s.Apply(room.Event{At: start.Add(time.Minute), Body: room.EventRecordAgreed{User: "bob"}})
 	check(2*time.Minute, true)
 	check(4*time.Minute, false)
 }

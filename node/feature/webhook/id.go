@@ -18,7 +18,7 @@ import (
 func messageID(c control.Change, body []byte, uniqueFrom, now time.Time) string {
 	id, at := fmt.Sprintf("%s_%d", c.State.ID, c.State.Seq), c.Event.At
 	identity := fmt.Appendf(nil, "%s %d", c.Event.ID, at.UnixMilli()) // an idempotency key repeats the event's ID, but not its time
-	if c.Event.Type == "" {                                           // a snapshot has neither an ID nor a time
+	if c.Event.Body == nil {                                          // a snapshot has neither an ID nor a time
 		id, at, identity = id+"_state", now, body
 	}
 	if uniqueFrom.IsZero() || at.Before(uniqueFrom) {

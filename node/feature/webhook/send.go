@@ -268,7 +268,7 @@ func (p *sender) deliver(ctx context.Context, job queue.Job) {
 // wanted reports whether a change passes an endpoint's event filter. Snapshots always pass, because they may replace
 // events that the endpoint subscribed to.
 func wanted(events []string, c control.Change) bool {
-	return len(events) == 0 || c.Event.Type == "" || slices.Contains(events, string(c.Event.Type))
+	return len(events) == 0 || c.Event.Body == nil || slices.Contains(events, string(c.Event.Type()))
 }
 
 // sendOne makes one attempt to deliver a change and records the result.

@@ -44,7 +44,7 @@ func TestLockDuringReport(t *testing.T) {
 	r := roomWithFollowers(0, 0)
 	r.server = fakeServer(func() Sessions {
 		locked := r.state.Load().Clone()
-		locked.Apply(room.Event{Type: room.EventLocked, Seq: locked.Seq + 1, At: time.Now().Add(-time.Second)})
+		locked.Apply(room.Event{Seq: locked.Seq + 1, At: time.Now().Add(-time.Second), Body: room.EventLocked{}})
 		r.SetState(locked)
 		r.Attend(live.Attendee{User: "eve"})
 		return playing("bob")

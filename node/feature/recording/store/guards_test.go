@@ -304,19 +304,18 @@ func TestExpiredConsentHidesItsInterpretation(t *testing.T) {
 func TestUploadsNeedTheCurrentConsent(t *testing.T) {
 	s, recorder := room.New(testRoom), newCluster(t, "a").stores["a"].Recorder(testRoom)
 	from := time.Now().Add(-time.Hour)
-	mayUpload := func(events ...room.Event) bool {
-		for _, e := range events {
-			e.At, e.User = began.Add(time.Duration(s.Seq)*time.Second), "ada"
-			s.Apply(e)
+	mayUpload := func(bodies ...room.Body) bool {
+		for _, body := range bodies {
+			s.Apply(room.Event{At: began.Add(time.Duration(s.Seq) * time.Second), Body: body})
 		}
 		recorder.SetAudible(func(t time.Time) time.Time { return t }, from, s)
 		return recorder.coverage[1] != nil
 	}
-	if mayUpload(room.Event{Type: room.EventCreated, Role: rotunda.Host, SSRC: 1}, room.Event{Type: room.EventRecording},
-		room.Event{Type: room.EventPublished, Epoch: 1}, room.Event{Type: room.EventUnmuted}, room.Event{Type: room.EventRecordAgreed, Count: room.ConsentToBackfill - 1}) {
+	if mayUpload(room.EventCreated{User: "ada", Role: rotunda.Host, SSRC: 1}, room.EventRecording{},
+		room.EventPublished{User: "ada", Epoch: 1}, room.EventUnmuted{User: "ada"}, room.EventRecordAgreed{User: "ada", Count: room.ConsentToBackfill - 1}) {
 		t.Error("a consent whose text does not mention uploads allows them")
 	}
-	if !mayUpload(room.Event{Type: room.EventRecordAgreed, Count: room.ConsentToBackfill}) {
+	if !mayUpload(room.EventRecordAgreed{User: "ada", Count: room.ConsentToBackfill}) {
 		t.Error("a consent does not allow uploads")
 	}
 	// The recorder sees a withdrawal and a new consent together. What was spoken before them must not be uploaded.
@@ -330,13 +329,13 @@ func TestUploadsNeedTheCurrentConsent(t *testing.T) {
 		t.Fatal("audio that did not arrive live is refused before the withdrawal")
 	}
 	from = now
-	if !mayUpload(room.Event{Type: room.EventRecordRefused}, room.Event{Type: room.EventRecordAgreed, Count: room.ConsentToBackfill}) {
+	if !mayUpload(room.EventRecordRefused{User: "ada"}, room.EventRecordAgreed{User: "ada", Count: room.ConsentToBackfill}) {
 		t.Error("a new consent does not allow uploads")
 	}
 	if upload(30*time.Second) != 0 {
 		t.Error("audio from before a withdrawal is stored under the next consent")
 	}
-	if mayUpload(room.Event{Type: room.EventRecordRefused}) {
+	if mayUpload(room.EventRecordRefused{User: "ada"}) {
 		t.Error("uploads are allowed after a withdrawal")
 	}
 }
