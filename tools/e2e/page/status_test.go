@@ -30,7 +30,7 @@ func TestPageStatusChips(t *testing.T) {
 		calm := func(what string) {
 			l.t.Helper()
 			l.until("has the stage in the top quarter "+what, `scrollY === 0 && document.querySelector(".stage").getBoundingClientRect().top <= innerHeight / 4`, e2e.Patience)
-			l.run(`(e => e.scrollWidth <= e.clientWidth && e.scrollHeight <= e.clientHeight + 4)(document.querySelector("h1"))`) // the clip margin is 4 px
+			l.run(`(e => e.scrollWidth <= e.clientWidth && e.scrollHeight <= e.clientHeight + 4)(document.querySelector("h1"))`)  // the clip margin is 4 px
 			l.run(`[...document.querySelectorAll(".chip bdi")].every((e) => e.offsetWidth >= e.scrollWidth && e.offsetTop < 20)`) // each label is whole
 		}
 		calm("without captions")
