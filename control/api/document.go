@@ -186,11 +186,7 @@ func (a *Router) documentMedia() {
 		path, id, name, about string
 		extra                 []*huma.Param
 	}{
-		{"whip", "Publishing", "WHIP", "Sends a speaker's Opus audio to the room (RFC 9725). The user must be on stage.", []*huma.Param{
-			parameter("muted", "query", "Start muted.", "true"),
-			parameter("replaces", "query", "For an automatic reconnect: the header Rotunda-Session of the previous session's response. The reconnect is "+
-				"refused with 409 replaced if the user now speaks from another device.", "k3v9q7m2x4ab.1"),
-		}},
+		{"whip", "Publishing", "WHIP", "Sends a speaker's Opus audio to the room (RFC 9725). The user must be on stage.", publishParameters()},
 		{"whep", "Listening", "WHEP", "Receives the room's audio. It needs no token, except in a private room.", []*huma.Param{parameter("pass", "query", "The pass from the stay event, for rejoining a locked room.", ""), language,
 			parameter("wait", "query", "Connect to a scheduled room, and receive its audio once it starts. Without it, the response is 409 not-live.", "true"),
 			parameter("save-data", "query", "Select the low-bitrate rendition.", "true"),
@@ -238,6 +234,19 @@ func (a *Router) documentMedia() {
 }
 
 const redirectDescription = "Another node should serve the client. The Location header has its URL."
+
+// publishParameters documents the query of a WHIP offer.
+func publishParameters() []*huma.Param {
+	return []*huma.Param{
+		parameter("muted", "query", "Start muted.", "true"),
+		parameter("hold", "query", "Connect in advance. The session has no effect until its first audio packet, when the user must be on stage. It is "+
+			"also open to invited users and the first three in the queue, and replaces the user's previous held session on this node.", "true"),
+		parameter("gated", "query", "The client sends only digital silence, with audio level 127, until its user unmutes. The node then keeps up to "+
+			"2 s of the speech that precedes the confirmation of the unmute, and plays it afterwards.", "true"),
+		parameter("replaces", "query", "For an automatic reconnect: the header Rotunda-Session of the previous session's response. The reconnect is "+
+			"refused with 409 replaced if the user now speaks from another device.", "k3v9q7m2x4ab.1"),
+	}
+}
 
 // parameter documents a parameter of type string.
 func parameter(name, in, about, example string) *huma.Param {

@@ -17,6 +17,8 @@ type Publish struct {
 	Counted   bool            // the node reports the session's runs; those of release 0.8.0 do not
 	Reconnect bool            // the client reconnects automatically, so it must not replace another device
 	Resumes   rotunda.Epoch   // if not 0, the session is the one with this epoch, which the log has dropped; see DroppedMic
+	// KeepsUnmute says that any unmute is newer than the session, so Policy.MuteOnEntry does not undo it.
+	KeepsUnmute bool `json:",omitempty"`
 }
 
 // Unpublish says that User's mic session of that Epoch is over. It changes nothing where there is a newer one.
@@ -60,7 +62,7 @@ func (c Publish) open(d *draft, previous rotunda.NodeID) error {
 		User: u, Node: c.Node, Edge: c.Edge, Epoch: d.nextMicEpoch(u), Device: c.Device.ID, Counted: c.Counted, Session: c.Session,
 		Bot: d.actor.Bot || d.bots[u].Nodes[c.Node] != BotDisconnected, Previous: previous,
 	})
-	if d.Details.Policy.MuteOnEntry && !moves && !d.Muted(u) {
+	if d.Details.Policy.MuteOnEntry && !moves && !c.KeepsUnmute && !d.Muted(u) {
 		d.emitAsNode(EventMuted{User: u})
 	}
 	return nil

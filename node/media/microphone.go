@@ -84,6 +84,17 @@ func (s *Server) Publish(_ context.Context, offer string, sink ingest.PacketWrit
 	return s.open(s.publishers, offer, m, s.admitReserved)
 }
 
+// PublishOptional is like Publish, for a session that may never be needed. It leaves half of the places for speakers free.
+func (s *Server) PublishOptional(ctx context.Context, offer string, sink ingest.PacketWriter) (*Session, string, error) {
+	s.mu.RLock()
+	taken := s.speakers
+	s.mu.RUnlock()
+	if taken >= int(s.speakersMax.Load())/2 {
+		return nil, "", ErrBusy
+	}
+	return s.Publish(ctx, offer, sink)
+}
+
 // PoorUplink reports whether the session sends audio over a poor connection; see ingest.Quality.
 func (n *Session) PoorUplink() bool { return n.mic != nil && n.mic.poor.Load() }
 

@@ -11,6 +11,7 @@ import (
 	"rotunda/client/rtc"
 	"rotunda/internal/network/memnet"
 	"rotunda/internal/wait"
+	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 )
 
@@ -76,6 +77,7 @@ type Speaker struct {
 	began  time.Time     // when position 0 is spoken
 	from   time.Duration // the first position that is sent; a multiple of the packet length
 	voice  atomic.Int32
+	muted  atomic.Bool
 }
 
 // Say opens u's microphone, waits until it is unmuted, and starts to send the given length of a voice. The test fails if the
@@ -92,6 +94,30 @@ func (u *User) Say(id rotunda.RoomID, v Voice, length time.Duration, h Habits) *
 		}
 	})
 	return s
+}
+
+// HoldMicrophone connects u's microphone in advance, as the web client does.
+func (u *User) HoldMicrophone(id rotunda.RoomID) (*rtc.Publisher, error) {
+	t, cfg := u.mesh.t, u.session(id, "/whip")
+	cfg.URL += "&hold&muted&gated"
+	publisher, err := rtc.DialPublisher(t.Context(), cfg)
+	if err == nil {
+		t.Cleanup(func() { _ = publisher.Close(context.WithoutCancel(t.Context())) }) // fails if the node has ended the session
+	}
+	return publisher, err
+}
+
+// SayOn sends a voice on a session for as long as that lasts, up to VoiceLength.
+func (u *User) SayOn(publisher *rtc.Publisher, v Voice) *Speaker {
+	s := u.newSpeaker(v, Habits{})
+	u.mesh.background(func(ctx context.Context) { _ = s.send(ctx, publisher, VoiceLength) })
+	return s
+}
+
+// SetMuted replaces the voice with digital silence from the next packet on, or stops that. It returns that packet's position.
+func (s *Speaker) SetMuted(muted bool) time.Duration {
+	s.muted.Store(muted)
+	return time.Since(s.began).Truncate(s.habits.Packet)
 }
 
 func (u *User) newSpeaker(v Voice, h Habits) *Speaker {
@@ -137,6 +163,9 @@ func (s *Speaker) send(ctx context.Context, publisher *rtc.Publisher, length tim
 		p.Payload, p.Level, p.Voice, p.NoLevel = packets[at%VoiceLength/h.Packet], symbolLevel, !silent, h.NoLevels
 		if silent {
 			p.Level = pcm.Silence
+		}
+		if s.muted.Load() {
+			p.Payload, p.Level, p.Voice = opus.Silence(), pcm.Silence, false
 		}
 		if err := publisher.WritePacket(p); err != nil && ctx.Err() == nil {
 			return err

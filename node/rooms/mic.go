@@ -42,7 +42,7 @@ type mic struct {
 	metrics  *metrics.Set
 	timeline *timeline // converts arrival times; nil leaves them unchanged. It is set before the first packet
 
-	mu        sync.Mutex           // guards the fields up to liveAt; taken for each packet
+	mu        sync.Mutex           // guards the fields up to sends; taken for each packet
 	pub       *cascade.Publication // nil until the log knows the session
 	backstage *cascade.Publication // the previous stream, for a few seconds after the room has gone live
 	now       time.Time            // when the gate was last called
@@ -62,6 +62,9 @@ type mic struct {
 	epoch     rotunda.Epoch    // 0 until the log assigns one
 	stream    rotunda.StreamID // the stream of pub
 	liveAt    time.Time        // earlier audio belongs to backstage; zero if the session was never backstage
+	published time.Time        // when pub was opened
+	gated     bool             // see whip.Request
+	sends     chan struct{}    // closed and cleared by the first packet of a held session
 
 	forwards atomic.Bool // the gate is open
 
@@ -93,6 +96,10 @@ func (m *mic) WritePacket(p ingest.Packet) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.sends != nil {
+		close(m.sends)
+		m.sends = nil
+	}
 	m.now = p.Arrival
 	m.gate.Push(p)
 	m.scheduleTick()
@@ -200,7 +207,11 @@ func (m *mic) apply(g desired.Gate, decoded *decodedCache, publish func(rotunda.
 		if m.pub, err = publish(g.Stream); err != nil {
 			return err
 		}
-		m.stream = g.Stream
+		m.stream, m.published = g.Stream, time.Now()
+	}
+	if g.Stream != m.stream {
+		m.now = time.Now()
+		m.gate.DiscardOnset() // it was meant for other listeners
 	}
 	if !g.Open || !g.Ceiling {
 		m.meter = nil
@@ -212,6 +223,9 @@ func (m *mic) apply(g desired.Gate, decoded *decodedCache, publish func(rotunda.
 		m.gate.Open(time.Now())
 	} else {
 		m.gate.Shut(ingest.Muted)
+	}
+	if m.gated { // a reconnect keeps no onset before this, because the old session carries that speech
+		m.gate.KeepOnsets()
 	}
 	if g.Stream != m.stream {
 		live, err := publish(g.Stream)

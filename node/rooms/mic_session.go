@@ -20,7 +20,7 @@ import (
 )
 
 // openMic opens a session that sends audio, if the log lets the user speak. The log assigns the session's epoch once it
-// is connected. Until then, and while the user is muted, its packets are dropped.
+// is connected or, if it is held, once it sends. Until then, and while the user is muted, its packets are dropped.
 func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.Session, string, error) {
 	actor, err := access.Actor(q.Claims, r.id)
 	if err != nil {
@@ -30,7 +30,7 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 		return nil, "", err
 	}
 	// Check the user's permission first, so that no media session is set up for a user who would be refused.
-	state, cmd, err := r.prepareMic(ctx, actor, q.Replaces)
+	state, cmd, err := r.prepareMic(ctx, actor, q.Replaces, q.Hold)
 	if err == nil {
 		err = r.checkCore(ctx)
 	}
@@ -39,8 +39,15 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 	}
 	before, _ := state.Participant(q.Claims.User)
 	m := newMic(q.Claims.User, rs.cfg.Metrics)
-	m.timeline = &r.timeline
-	s, answer, err := rs.cfg.Media.Publish(ctx, q.Offer, m)
+	if m.timeline, m.gated = &r.timeline, q.Gated; q.Gated && !cmd.Reconnect {
+		m.gate.KeepOnsets()
+	}
+	publish, sends := rs.cfg.Media.Publish, chan struct{}(nil)
+	if q.Hold {
+		publish, sends = rs.cfg.Media.PublishOptional, make(chan struct{})
+		m.sends = sends
+	}
+	s, answer, err := publish(ctx, q.Offer, m)
 	if err != nil {
 		return nil, "", err
 	}
@@ -50,7 +57,7 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 		return nil, "", err
 	}
 	s.AfterDone(lease.Close)
-	if !q.Probe {
+	if !q.Probe && !q.Hold {
 		s.CountJoin(q.Address)
 	}
 	if m.session, m.lease = s, lease; q.Named != nil {
@@ -62,7 +69,7 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 			q.Silent(why)
 		}
 	}
-	rs.runMic(r, m, actor, cmd, !q.Muted && unmutesAtStart(state, m.user))
+	rs.runMic(r, m, actor, cmd, !q.Muted && unmutesAtStart(state, m.user), sends)
 	encoding := rs.cfg.Quality.Encoding(state.Details.Policy.Quality)
 	return s, media.WithBitrates(answer, encoding.Speech, encoding.Music), nil
 }
@@ -83,11 +90,15 @@ func unmutesAtStart(state *room.State, u rotunda.UserID) bool {
 }
 
 // runMic activates a microphone when its session is connected. When the session ends, runMic records that in the log and
-// releases r.
-func (rs *Rooms) runMic(r *server, m *mic, actor room.Actor, cmd room.Publish, unmute bool) {
+// releases r. If sends is not nil, the session is held until that channel is closed.
+func (rs *Rooms) runMic(r *server, m *mic, actor room.Actor, cmd room.Publish, unmute bool, sends <-chan struct{}) {
 	s := m.session
 	m.actor, m.device, cmd.Session = actor, cmd.Device, m.id
-	rs.sessions.speakers.Add(1)
+	if sends == nil {
+		rs.sessions.speakers.Add(1)
+	} else {
+		r.holdMic(m)
+	}
 	cleanup := func(ctx context.Context) {
 		rs.sessions.speakers.Add(-1)
 		m.publishing.Lock()
@@ -104,6 +115,14 @@ func (rs *Rooms) runMic(r *server, m *mic, actor room.Actor, cmd room.Publish, u
 		r.logMicEnd(m)
 	}
 	rs.cfg.Tasks.Start(func(ctx context.Context) {
+		if sends != nil {
+			if !r.awaitFirstPacket(ctx, m, sends, &cmd) {
+				s.Close()
+				rs.release(r)
+				return
+			}
+			rs.sessions.speakers.Add(1)
+		}
 		select {
 		case <-s.Connected():
 			rs.activateMic(ctx, r, m, cmd, unmute)
@@ -141,6 +160,9 @@ const activateMicTimeout = 3 * time.Second
 func (rs *Rooms) activateMic(ctx context.Context, r *server, m *mic, cmd room.Publish, unmute bool) {
 	dctx, cancel := context.WithTimeout(ctx, activateMicTimeout)
 	defer cancel()
+	r.mu.Lock()
+	before := r.state
+	r.mu.Unlock()
 	state, err := rs.cfg.Control.Do(dctx, r.id, m.actor, cmd)
 	if err != nil {
 		rs.cfg.Logger.Info("microphone session refused by the log", "room", r.id, "user", m.user, "session", m.session.ID(), "error", err)
@@ -158,17 +180,28 @@ func (rs *Rooms) activateMic(ctx context.Context, r *server, m *mic, cmd room.Pu
 			rs.cfg.Logger.Info("cannot unmute the microphone", "room", r.id, "user", m.user, "session", m.session.ID(), "error", err)
 		}
 	}
-	r.addMic(m, epoch, state)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range []*room.State{state, r.state} {
+		if s.Phase != before.Phase || s.Interprets(m.user) != before.Interprets(m.user) {
+			m.discardOnset() // it was meant for other listeners
+		}
+	}
+	r.addMicLocked(m, epoch, state)
 }
 
 // prepareMic returns the command that records a new microphone session, or the error with which the log would refuse it.
 // replaces is the name of the session that the client reconnects from, or "" if the user has asked to speak from this device.
-func (r *server) prepareMic(ctx context.Context, a room.Actor, replaces string) (*room.State, room.Publish, error) {
+// The user of a held session need not be on stage yet.
+func (r *server) prepareMic(ctx context.Context, a room.Actor, replaces string, held bool) (*room.State, room.Publish, error) {
 	cmd, err := r.publishCommand(replaces)
 	if err != nil {
 		return nil, cmd, err
 	}
 	state, err := r.decide(ctx, func(s *room.State) error {
+		if held {
+			return checkHold(s, a.User)
+		}
 		if _, err := s.Decide(r.cfg.Mesh.Now(), a, cmd); err != nil {
 			return fmt.Errorf("%s may not speak: %w", a.User, err)
 		}
@@ -214,6 +247,10 @@ func (rs *Rooms) unpublish(ctx context.Context, id rotunda.RoomID, m *mic) {
 func (r *server) addMic(m *mic, epoch rotunda.Epoch, state *room.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.addMicLocked(m, epoch, state)
+}
+
+func (r *server) addMicLocked(m *mic, epoch rotunda.Epoch, state *room.State) {
 	m.epoch = epoch
 	r.advance(r.cfg.Control.WithOverlay(state)) // includes offline decisions
 	if old := r.mics[m.user]; old != nil && old.epoch < m.epoch {

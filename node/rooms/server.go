@@ -47,17 +47,18 @@ type server struct {
 	state          *room.State
 	loadErr        error // set if the room does not exist
 	mics           map[rotunda.UserID]*mic
-	oldMics        []*mic                   // microphones that are being replaced by a newer session
-	suspended      map[*mic]time.Time       // microphones that the log has dropped, and since when; see resume
-	stage          pulls                    // subscriptions to the other speakers, for local speakers
-	home           *home                    // nil if this node is neither the home nor the standby
-	leaving        map[*home]struct{}       // replaced homes and standbys that still publish or record
-	takeoverEpoch  rotunda.Epoch            // the epoch of a takeover that is not in the log yet; 0: none
-	backoff        failover.HandoverBackoff // backoff between handovers caused by overload
-	reportingEpoch bool                     // reportEpoch is running
-	lacksLog       bool                     // at the last call of reconcile
-	reported       chan struct{}            // closed when the latest report of a run is done; nil before the first
-	announced      recordingStart           // like recordingStart, but a suspension does not move it
+	oldMics        []*mic                      // microphones that are being replaced by a newer session
+	suspended      map[*mic]time.Time          // microphones that the log has dropped, and since when; see resume
+	heldMics       map[rotunda.UserID]*heldMic // nil before the first
+	stage          pulls                       // subscriptions to the other speakers, for local speakers
+	home           *home                       // nil if this node is neither the home nor the standby
+	leaving        map[*home]struct{}          // replaced homes and standbys that still publish or record
+	takeoverEpoch  rotunda.Epoch               // the epoch of a takeover that is not in the log yet; 0: none
+	backoff        failover.HandoverBackoff    // backoff between handovers caused by overload
+	reportingEpoch bool                        // reportEpoch is running
+	lacksLog       bool                        // at the last call of reconcile
+	reported       chan struct{}               // closed when the latest report of a run is done; nil before the first
+	announced      recordingStart              // like recordingStart, but a suspension does not move it
 	recordingStart recordingStart
 	unmixed        bool                         // listeners receive the speakers' own streams
 	askedToMove    []rotunda.UserID             // users on stage who were asked to move during this isolation
@@ -211,6 +212,7 @@ func (r *server) advance(s *room.State) {
 	}
 	r.state = s
 	r.audience.SetState(s)
+	r.checkHeldMics()
 }
 
 // reconcile computes the desired state from the log and the sessions, and applies it. The caller holds r.mu.
@@ -264,6 +266,7 @@ func (r *server) reconcile() {
 	r.stage.set(d.Stage)
 	r.mix(d)
 	r.beginRuns()
+	r.releaseOnsets(view)
 	r.notifyObservers()
 	r.audience.UpdateRoot()
 	r.reportEpoch()
@@ -341,6 +344,9 @@ func (r *server) shutDown() {
 	r.closed = true
 	for _, m := range slices.Concat(slices.Collect(maps.Values(r.mics)), r.oldMics, slices.Collect(maps.Keys(r.suspended))) {
 		m.end()
+	}
+	for _, h := range r.heldMics {
+		h.end()
 	}
 	for _, p := range *r.receivers.players.load() {
 		p.session.Close()

@@ -124,7 +124,7 @@ func (s *Socket) maintainMic(state *room.State) {
 	m := newMic(user, rs.cfg.Metrics)
 	m.timeline, m.session = &r.timeline, sp.session
 	sp.mic.Store(m)
-	rs.runMic(r, m, s.actor, sp.publish, sp.unmutes)
+	rs.runMic(r, m, s.actor, sp.publish, sp.unmutes, nil)
 }
 
 // micState returns the state of the socket's microphone, as the client is to see it.

@@ -55,7 +55,11 @@ export class World {
   /** What the page said while each frame was spoken. */
   readonly said = new Map<number, { status: string; warning: string }>();
   readonly uploads: Array<{ at: number; spoken: number }> = [];
-  readonly room = { muted: true, consents: true, bot: false, stage: "on" as "on" | "queued" | "off", turns: false };
+  readonly room = { muted: true, consents: true, bot: false, stage: "on" as "on" | "queued" | "off", turns: false, place: 1, live: true };
+  /** The query of each WHIP offer. */
+  readonly offers: string[] = [];
+  /** The requests that are refused with 403. */
+  refuses: RegExp | undefined;
   played: PlayedAudio | undefined;
   file = { audible: false };
   online = true;
@@ -108,6 +112,12 @@ export class World {
     return this.#tracks.some(({ enabled, readyState }) => enabled && readyState === "live");
   }
 
+  /** resources counts the captures so far, the open connections, and those of them that have a track to send. */
+  get resources(): { captures: number; connections: number; senders: number } {
+    const open = this.#connections.filter((each) => each.open);
+    return { captures: this.#tracks.length, connections: open.length, senders: open.filter(({ sender }) => sender.track).length };
+  }
+
   /** play starts a file. Its own audio is not simulated. */
   play(): void {
     const file: World["file"] = (this.file = { audible: false });
@@ -129,11 +139,20 @@ export class World {
 
   /** change changes the room at the node. */
   change(change: Partial<World["room"]>): void {
-    const { muted, consents, bot, stage, turns } = Object.assign(this.room, change);
-    const participants = stage === "on" ? { bob: { name: "Bob", role: "cohost", muted, live: true, ssrc: 1, bot } } : {};
-    const requests = stage === "queued" ? { bob: { name: "Bob", order: 1 } } : {};
+    const { muted, consents, bot, stage, turns, place, live } = Object.assign(this.room, change);
+    const participants = stage === "on" ? { bob: { name: "Bob", role: "cohost", muted, live, ssrc: 1, bot } } : {};
+    const requests = stage === "queued" ? { bob: { name: "Bob", order: place }, ...(place > 1 && { ada: { name: "Ada", order: 1 } }) } : {};
     const rotation = turns ? { user: stage === "on" ? "bob" : "ada" } : undefined;
-    const view = { id: "r1", seq: ++this.#seq, state: "live", participants, requests, rotation, recording: { on: true, agreed: consents ? ["bob"] : [] } };
+    const view = {
+      id: "r1",
+      seq: ++this.#seq,
+      state: "live",
+      participants,
+      requests,
+      place,
+      rotation,
+      recording: { on: true, agreed: consents ? ["bob"] : [] },
+    };
     if (this.online) this.#feed?.enqueue(Buffer.from(`event: snapshot\ndata: ${JSON.stringify(view)}\n\n`));
   }
 
@@ -195,6 +214,8 @@ export class World {
 
   async #answer(url: string, init?: RequestInit): Promise<Response> {
     if (!this.online) await new Promise((_, reject) => setTimeout(() => reject(new DOMException("", "TimeoutError")), 3_000));
+    if (url.includes("/whip?")) this.offers.push(new URL(url).search);
+    if (this.refuses?.test(url)) return Response.json({}, { status: 403 });
     if (url.includes("/events")) {
       const body = new ReadableStream({ start: (feed) => void (this.#feed = feed) });
       this.change({});

@@ -58,6 +58,7 @@ type Gate struct {
 	catchesUp time.Duration // until then, frames later than LiveMax are marked as too late to play
 	frame     rotunda.Frame // the current frame, kept here to avoid an allocation
 
+	onset   *onset // nil without KeepOnsets
 	backlog backlog
 	due     time.Time
 	holes   []hole // recent sequence gaps, oldest first
@@ -74,9 +75,14 @@ func New(out Sink, r Reframer) *Gate { return &Gate{out: out, reframer: r, shut:
 
 // Open accepts audio that is spoken at or after now. The time while the gate was shut leaves a gap in the timestamps, but not in the sequence numbers.
 func (g *Gate) Open(now time.Time) {
-	if g.shut != None {
-		g.shut, g.opened = None, now
+	if g.shut == None {
+		return
 	}
+	if g.onset != nil {
+		g.expireOnset(now)
+		g.onset.keeping = true
+	}
+	g.shut, g.opened = None, now
 }
 
 // Shut drops all audio until the next Open. The reason is Muted or NotGranted.
@@ -84,7 +90,10 @@ func (g *Gate) Shut(reason Drop) {
 	if reason != Muted && reason != NotGranted {
 		panic("ingest: shut for " + string(reason))
 	}
-	g.shut, g.holes, g.lost, g.encodes = reason, nil, 0, false
+	wasOpen := g.shut == None
+	if g.shut, g.holes, g.lost, g.encodes = reason, nil, 0, false; wasOpen {
+		g.DiscardOnset()
+	}
 	g.reframer.Reset()
 }
 
@@ -95,21 +104,39 @@ func (g *Gate) IsOpen() bool { return g.shut == None }
 func (g *Gate) Unusable() Drop { return g.unusable }
 
 // NextTimeout returns when Tick must be called, or the zero time if no packet waits. It can change with each Push.
-func (g *Gate) NextTimeout() time.Time { return g.due }
+func (g *Gate) NextTimeout() time.Time {
+	if o := g.onset; o != nil && !o.due.IsZero() && (g.due.IsZero() || o.due.Before(g.due)) {
+		return o.due
+	}
+	return g.due
+}
 
 // Push adds a packet that arrived at p.Arrival.
 func (g *Gate) Push(p Packet) {
+	if g.onset == nil || !g.keep(p) {
+		g.push(p)
+	}
+}
+
+func (g *Gate) push(p Packet) {
 	if len(g.backlog.packets) == 0 && g.process(p.Arrival, &p).IsZero() {
 		return
 	}
 	if !g.backlog.push(p) {
 		g.refuse(p.Arrival, Rate)
 	}
-	g.Tick(p.Arrival)
+	g.drain(p.Arrival)
 }
 
 // Tick processes the waiting packets that are due.
 func (g *Gate) Tick(now time.Time) {
+	if o := g.onset; o != nil && !o.due.IsZero() && !now.Before(o.due) {
+		g.release(now)
+	}
+	g.drain(now)
+}
+
+func (g *Gate) drain(now time.Time) {
 	for ; len(g.backlog.packets) > 0; g.backlog.pop() {
 		if g.due = g.process(now, &g.backlog.packets[0]); !g.due.IsZero() {
 			return
@@ -178,7 +205,11 @@ func (g *Gate) start(p *Packet, ticks int64) {
 
 // admit converts a packet to frames if the gate was open when it was spoken, and has stayed open. lost is the number of packets missing before p.
 func (g *Gate) admit(p *Packet, info packet.Info, position int64, lost int) {
-	switch spoken := g.zero.Add(g.timeline.spoken(position) + min(0, g.timeline.late)); {
+	spoken := g.zero.Add(g.timeline.spoken(position) + min(0, g.timeline.late))
+	if o := g.onset; o != nil && o.whole && !o.keeping && p.Sequence == o.first {
+		o.whole, g.opened = false, spoken
+	}
+	switch {
 	case g.shut != None:
 		g.out.Dropped(g.shut)
 		return

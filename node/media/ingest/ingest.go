@@ -4,7 +4,8 @@
 //   - Timestamps advance by whole frames, never overlap, and follow this node's clock.
 //   - Sequence numbers count from 1, and have gaps only where audio was lost.
 //   - Each frame has the time at which it was spoken, however late it arrived.
-//   - No audio passes that arrived or was spoken while the gate was shut, and the rate is bounded.
+//   - No audio passes that arrived or was spoken while the gate was shut, except for a kept onset (see Gate.KeepOnsets).
+//   - The rate is bounded.
 //
 // A Repairer recovers lost packets before they reach the Gate, and Quality rates the speaker's connection.
 //

@@ -51,8 +51,8 @@ func SentOn(r *http.Request) bool { return r.URL.Query().Has(sentOn) }
 // Pinned reports whether a client refuses to use another node.
 func Pinned(r *http.Request) bool { return IsSet(r.URL.Query(), "pin") }
 
-// These are the parameters for Request.SaveData, Request.Wait and Request.Hold.
-const saveData, waitParameter, holdParameter = "save-data", "wait", "hold"
+// These are the parameters for Request.SaveData, Request.Wait, Request.Hold and Request.Gated.
+const saveData, waitParameter, holdParameter, gatedParameter = "save-data", "wait", "hold", "gated"
 
 // LanguageParameter is the query parameter that selects an interpretation channel.
 const LanguageParameter = "lang"
@@ -81,7 +81,7 @@ func onwards(r *http.Request) string {
 			query += "&" + name + "=" + url.QueryEscape(value)
 		}
 	}
-	for _, name := range []string{saveData, waitParameter, holdParameter} {
+	for _, name := range []string{saveData, waitParameter, holdParameter, gatedParameter} {
 		if IsSet(r.URL.Query(), name) {
 			query += "&" + name
 		}

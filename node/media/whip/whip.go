@@ -49,7 +49,8 @@ type Request struct {
 	Muted     bool         // the publisher has its own mute button and starts muted
 	SaveData  bool         // the listener asks for the low-bitrate rendition
 	Wait      bool         // the listener wants to connect before the room starts
-	Hold      bool         // the listener wants to connect now and join later; Open then returns a Held
+	Hold      bool         // the client wants to connect now, and join or speak later; for a listener, Open then returns a Held
+	Gated     bool         // the publisher sends only digital silence until its user unmutes
 	Overflow  bool         // the listener can hear the room through a CDN instead of waiting
 	Pinned    bool         // the client refuses to use another node
 	SentOn    bool         // another node has redirected the client
@@ -187,10 +188,15 @@ func (h *Server) Refuse(w http.ResponseWriter, r *http.Request, kind Kind, err e
 	cors(w.Header())
 	counted := &statusWriter{ResponseWriter: w}
 	h.fail(counted, r, err)
-	if r.PathValue("session") == "" && !IsSet(r.URL.Query(), ProbeParameter) {
+	if r.PathValue("session") == "" && isJoin(r, kind) {
 		h.Metrics.Joins.With(counted.joinResult()).Inc()
 	}
 	h.refused(counted, r, kind)
+}
+
+// isJoin reports whether a request for a session counts in the metrics. No user waits for a monitor or for a held microphone.
+func isJoin(r *http.Request, kind Kind) bool {
+	return !IsSet(r.URL.Query(), ProbeParameter) && !(kind == Publish && IsSet(r.URL.Query(), holdParameter))
 }
 
 // Endpoint serves the address at which sessions are opened.
@@ -208,7 +214,7 @@ func (h *Server) Endpoint(w http.ResponseWriter, r *http.Request, kind Kind) {
 		if waiting, ok := errors.AsType[*Waiting](counted.err); ok && waiting.Repeated {
 			return // a listener in line is counted and logged once
 		}
-		if counted.status != http.StatusCreated && !IsSet(r.URL.Query(), ProbeParameter) { // a session counts when it connects, or fails to
+		if counted.status != http.StatusCreated && isJoin(r, kind) { // a session counts when it connects, or fails to
 			h.Metrics.Joins.With(counted.joinResult()).Inc()
 		}
 		h.refused(counted, r, kind)
@@ -311,9 +317,10 @@ func (h *Server) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 	}
 	session, answer, err := h.Open(r.Context(), Request{
 		Address: address, Pinned: Pinned(r), SentOn: SentOn(r), Nearer: r.URL.Query().Get(Moved) == "nearer",
-		Browser: r.Header.Get("Origin") != "", Hold: kind == Play && IsSet(r.URL.Query(), holdParameter), Overflow: IsSet(r.URL.Query(), "overflow"),
+		Browser: r.Header.Get("Origin") != "", Hold: IsSet(r.URL.Query(), holdParameter), Overflow: IsSet(r.URL.Query(), "overflow"),
 		Kind: kind, Room: room, Claims: claims, Offer: offer, Pass: r.URL.Query().Get(passed), Muted: h.beginsMuted(r), SaveData: IsSet(r.URL.Query(), saveData),
 		Wait: kind == Play && IsSet(r.URL.Query(), waitParameter), Probe: IsSet(r.URL.Query(), ProbeParameter), Language: r.URL.Query().Get(LanguageParameter), Silent: func(why Silence) { w.Header().Set(mutedHeader, string(why)) },
+		Gated:    IsSet(r.URL.Query(), gatedParameter),
 		Replaces: r.URL.Query().Get(ReplacesParameter), Replaced: replaced, Named: func(name string) { w.Header().Set(SessionHeader, name) },
 	})
 	if err != nil {

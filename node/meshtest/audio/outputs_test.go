@@ -82,12 +82,14 @@ func newStudio(t *testing.T, remote bool) *studio {
 
 func (s *studio) path(route string) string { return api.RoomPath(s.room, route) }
 
+func (s *studio) receive(r rtc.Received) {
+	r.Payload = bytes.Clone(r.Payload)
+	s.packets = append(s.packets, r)
+}
+
 func (s *studio) listen() {
 	t, u := s.t, s.listener
-	player := u.Play(s.room, "?pin", func(r rtc.Received) {
-		r.Payload = bytes.Clone(r.Payload)
-		s.packets = append(s.packets, r)
-	})
+	player := u.Play(s.room, "?pin", s.receive)
 	ctx, cancel := context.WithCancel(t.Context())
 	var reading sync.WaitGroup
 	s.stop = func() {

@@ -169,7 +169,10 @@ func TestPageKeyboardOnly(t *testing.T) {
 	bob.key("m")
 	bob.sees("You are live")
 	ada.hears(bobsVoice, true)
+	const announced = `document.querySelector("#app > [role=status]").textContent.includes(%q)`
+	bob.until("has the unmute announced", fmt.Sprintf(announced, "You are live"), e2e.Patience)
 	bob.key("m")
+	bob.until("has the mute announced", fmt.Sprintf(announced, "You are muted"), e2e.Patience)
 	ada.hearsNothing()
 
 	// A late list of devices must not push the focused control out of view.

@@ -192,6 +192,7 @@ func TestPageFollowsTheRoom(t *testing.T) {
 	p.run(`brokenWords().length === 0`)
 	p.picture("poll-result")
 
+	p.run(`(real => (window.testFetch = real, window.fetch = (url, init) => String(url).includes("/whip") ? Promise.resolve(new Response("", {status: 503})) : real(url, init), true))(fetch.bind(window))`)
 	stage(bob, ada, room)
 	ada.Call("PUT", bobs+"/role", `{"role":"host"}`, http.StatusOK, nil)
 	p.sees("You are the host now")
@@ -210,7 +211,6 @@ func TestPageFollowsTheRoom(t *testing.T) {
 	ada.Call("DELETE", path+"/pins/p1", "", http.StatusOK, nil)
 	p.sees("A host declined your link.")
 
-	p.run(`(real => (window.testFetch = real, window.fetch = (url, init) => String(url).includes("/whip") ? Promise.resolve(new Response("", {status: 503})) : real(url, init), true))(fetch.bind(window))`)
 	p.press("Turn on microphone")
 	p.sees("Connecting…")
 	p.sees("The server is not accepting your microphone")

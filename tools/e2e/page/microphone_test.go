@@ -24,11 +24,11 @@ func TestPageMicrophoneCheck(t *testing.T) {
 	node := sharedNode(t).URLs[0]
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	bob.first(adjustableMicrophone)
+	bob.watchConnections()
 	bob.open(node + strings.TrimSuffix(ada.opensRoom(node, "Can you hear me?"), "?raw") + "?raw")
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.press("Ask to speak")
-	bob.run(`(performance.clearResourceTimings(), true)`)
 	bob.press("Test microphone")
 	bob.until("gets a verdict after one press", `document.querySelector(".verdict.good") !== null`, e2e.Patience)
 	for gain, verdict := range map[float64]string{0: "Silent.", 0.02: "Too quiet.", 8: "Too loud"} {
@@ -37,7 +37,11 @@ func TestPageMicrophoneCheck(t *testing.T) {
 		bob.sees("Seconds left")
 		bob.sees(verdict)
 	}
-	bob.run(`!performance.getEntriesByType("resource").some((e) => e.name.includes("/whip"))`)
+	bob.until("holds a connection that has sent nothing", `(async () => {
+		const senders = testPeers.flatMap((peer) => peer.getTransceivers()).filter((t) => t.direction === "sendonly").map((t) => t.sender);
+		const stats = (await Promise.all(senders.map((sender) => sender.getStats()))).flatMap((report) => [...report.values()]);
+		window.testIdle = senders.length === 1 && !senders[0].track && !stats.some((s) => s.type === "outbound-rtp" && s.packetsSent > 0);
+	})() && window.testIdle`, e2e.Patience)
 	bob.screen("sound-check")
 	bob.closes()
 

@@ -60,6 +60,19 @@ func TestPageMuteIsAlwaysWithinReach(t *testing.T) {
 	ada.screen("submenu-live")
 	ada.closes()
 
+	// Paused playback leaves the mute button in place, and the M key can be turned off.
+	ada.run(`(document.querySelectorAll("audio").forEach((a) => a.pause()), true)`)
+	ada.sees("Tap to play audio")
+	ada.sees("You are live")
+	ada.screen("paused-while-live")
+	ada.press("Tap to play audio")
+	ada.press("Microphone settings")
+	ada.tick("Mute and unmute with the M key")
+	ada.screen("mute-key-switch")
+	ada.key("m")
+	ada.closes()
+	ada.sees("You are live")
+
 	// On a desktop, the questions stand beside the room, and stay there while a sheet is open.
 	ada.show(desktop, "light")
 	ada.press("Questions")

@@ -30,7 +30,7 @@ export interface Listing {
 }
 
 /**
- * OfferFlag is an option of a listener's session. "wait" connects before the room starts, and "hold" before the user joins.
+ * OfferFlag is an option of a listener's session. "wait" connects before the room starts, and "hold" before the user joins or speaks.
  * "sent-on" asks a full node for a position in its line instead of a referral to another node. "overflow" accepts a CDN instead of the line.
  */
 export type OfferFlag = "wait" | "hold" | "sent-on" | "overflow";
@@ -267,7 +267,7 @@ export class Api {
     const options: Partial<Record<OfferFlag, boolean>> = Object.fromEntries(flags.map((flag) => [flag, true]));
     const path: Routes["POST"] =
       kind === "whip"
-        ? `${roomPath(room)}/whip${query({ muted: true, replaces })}`
+        ? `${roomPath(room)}/whip${query({ muted: true, gated: true, hold: options.hold, replaces })}`
         : `${roomPath(room)}/whep${query({ pass, moved, "save-data": saveData, ...options, lang: language, replaces })}`;
     const response = await this.ask("POST", path, { headers: { "Content-Type": "application/sdp" }, body: sdp, signal }, base);
     const location = new URL(response.headers.get("Location") ?? "", response.url || base + path);

@@ -9,7 +9,7 @@ export type Voice =
   | "muted" // nothing is sent or kept
   | "live"
   | "silent" // live, but the device delivers no signal
-  | "connecting" // unmuted, and the connection is being replaced
+  | "connecting" // unmuted, and the room has yet to confirm that, or the connection is being replaced
   | "unheard" // unmuted, but the audio reaches nobody
   | "kept"; // like unheard, but this device keeps the audio for the recording
 
@@ -18,6 +18,7 @@ export interface VoiceFacts {
   microphone: string;
   voice: Line;
   held: boolean;
+  unconfirmed: boolean;
   interrupted: boolean;
   stalled: boolean;
   silent: boolean;
@@ -29,7 +30,8 @@ export interface VoiceFacts {
 /** deriveVoice returns the Voice. muted is whether this device or the room has muted the user. */
 export function deriveVoice(facts: VoiceFacts, muted: boolean, pushToTalk: boolean): Voice {
   if (facts.microphone !== "on") return "off";
-  if (muted || facts.interrupted || (pushToTalk && !facts.held)) return "muted";
+  if ((muted && !facts.unconfirmed) || facts.interrupted || (pushToTalk && !facts.held)) return "muted";
+  if (muted) return "connecting";
   if (facts.stalled) return facts.keeping ? "kept" : "unheard";
   if (facts.voice.at !== "up" || facts.silent || facts.restarts) return "connecting";
   return facts.noSignal ? "silent" : "live";

@@ -7,6 +7,8 @@ import { isFirefox } from "../media/platform.ts";
 import { NoiseFilter } from "./noise-filter.ts";
 import { Tap } from "./tap.ts";
 
+export { prefetchModel } from "./noise-filter.ts";
+
 export const pollMs = 50;
 /** After pauseFrames without speech, a change of tracks is inaudible. After restFrames, the user has probably finished a sentence. */
 const [pauseFrames, restFrames] = [10, 35];

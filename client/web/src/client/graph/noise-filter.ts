@@ -26,6 +26,9 @@ interface Thread {
 /** urlOf locates one of the filter's files. Our page takes them from its node, also if a CDN has served this script. */
 const urlOf = (path: string): URL => new URL(path, path.startsWith("/") ? location.href : import.meta.url);
 
+/** prefetchModel loads the filter's files into the browser's cache. */
+export const prefetchModel = (): Promise<unknown> => Promise.all([NOISE_MODEL, NOISE_THREAD].map(async (path) => (await fetch(urlOf(path).href)).blob()));
+
 /**
  * NoiseFilter runs the model on another thread. Chromium buffers a microphone for 45 ms or more on its way into Web Audio, and
  * drops samples there, so a worker reads the track directly where that is possible. Other browsers use a worklet.

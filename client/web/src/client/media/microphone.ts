@@ -5,6 +5,7 @@ import { Problem } from "../core/problem.ts";
 import type { Route } from "../core/route.ts";
 import { Reconnector } from "../room/reconnector.ts";
 import type { Sound } from "./capture.ts";
+import { usesModel } from "./capture.ts";
 import type { InputEvents } from "./input.ts";
 import { Input } from "./input.ts";
 import { ended, negotiate, openPeer } from "./peer.ts";
@@ -40,24 +41,39 @@ export class Microphone {
   #checking: ReturnType<typeof setInterval> | undefined;
   #muted = true; // neither the microphone nor played audio is sent
   #closed = false;
+  #held = true; // connect has not been called, so a connection has no track and its state is not reported
   #name = ""; // of the latest session; nodes refuse a reconnect from it once the user speaks from another device
 
   constructor(options: MicrophoneOptions) {
     this.#options = options;
     this.input = new Input(options.sound, options, () => this.#send());
     this.#reconnector = new Reconnector({
-      attempt: (opened, signal, base) => this.#attempt(opened, signal, base),
-      changed: options.changed,
+      attempt: (opened, signal, base) =>
+        this.#attempt(opened, signal, base).finally(() => {
+          if (this.#held) throw new Problem(409, ""); // a final error, so that a held connection neither retries nor changes the route
+        }),
+      changed: (line, error) => this.#held || options.changed(line, error),
       route: options.route,
       beside: besideMs,
       carries: () => this.#carries(),
     });
   }
 
+  /** hold connects and loads the audio graph in advance. The room knows nothing of the connection until it carries a track. */
+  hold(): void {
+    if (!this.#held || this.#reconnector.line.at !== "off") return;
+    this.#reconnector.start();
+    import("../graph/graph.ts").then(({ prefetchModel }) => usesModel(this.#options.sound) && prefetchModel()).catch(() => undefined);
+  }
+
   /** connect begins to send the input. */
   connect(): void {
     if (this.#closed) return;
+    if (this.#held && this.#senders.size > 0 && !this.#carries()) this.#reconnector.stop(); // the node has closed it
+    this.#held = false;
     this.#reconnector.start();
+    this.#send();
+    this.#options.changed(this.#reconnector.line, undefined);
     this.#checking ??= setInterval(() => void this.#checkDelivery(), deliveryCheckMs);
   }
 
@@ -69,11 +85,14 @@ export class Microphone {
   }
 
   kick(): void {
+    if (this.#reconnector.line.at === "refused") this.move();
     this.#reconnector.kick();
   }
 
+  /** move replaces the connection. A held one just ends, until the next call of hold. */
   move(): void {
-    if (this.#reconnector.line.at !== "off") this.#reconnector.replace();
+    if (this.#held) this.#reconnector.stop();
+    else if (this.#reconnector.line.at !== "off") this.#reconnector.replace();
   }
 
   /** close hangs up and lets go of the device. */
@@ -100,6 +119,7 @@ export class Microphone {
   /** send makes every connection send the input's current track. */
   #send(): void {
     const { sent, stereo } = this.input;
+    if (this.#held) return;
     for (const [sender, setMusic] of this.#senders) {
       if (sent) sender.replaceTrack(sent).catch(() => undefined); // it fails only on a connection that has closed
       setMusic(stereo);
@@ -111,14 +131,17 @@ export class Microphone {
     const peer = openPeer();
     let session: string | null = null;
     let lost = false;
-    const { sender } = peer.addTransceiver(this.input.sent ?? "audio", { direction: "sendonly" });
+    const hold = this.#held;
+    const { sender } = peer.addTransceiver((!hold && this.input.sent) || "audio", { direction: "sendonly" });
     const accepted = (url: string | null, name: string | null) => {
       session = url;
       this.#name = name ?? this.#name;
       route.answered(base);
     };
     try {
-      const setMusic = await negotiate({ peer, api, base, room, kind: "whip", signal, music: this.input.stereo, replaces: () => this.#name, accepted });
+      const flags = () => (hold ? (["hold"] as const) : []);
+      const replaces = () => (hold ? "" : this.#name);
+      const setMusic = await negotiate({ peer, api, base, room, kind: "whip", signal, music: this.input.stereo, flags, replaces, accepted });
       this.#senders.set(sender, setMusic);
       this.#send();
       opened();

@@ -6,7 +6,6 @@ import { Store } from "../core/store.ts";
 import type { View } from "../core/view.ts";
 import { beginsTurn, isNext, onStage, place } from "../core/view.ts";
 import { Absence, isOpen, sleepMs } from "../core/voice.ts";
-import type { Sound } from "../media/capture.ts";
 import { Microphone } from "../media/microphone.ts";
 import { hasWebRTC } from "../media/platform.ts";
 import type { Player } from "../media/player.ts";
@@ -18,6 +17,8 @@ import type { Settings } from "./settings.ts";
 const feedLagMs = 5_000;
 /** The wait before a failed mute request is repeated. */
 const muteRetryMs = 1_000;
+/** Nodes hold a connection for this many users at the front of the queue. */
+const callersAhead = 3;
 
 /**
  * Publisher controls the user's microphone. It captures and unmutes only as the result of a call on this device. The room's state
@@ -32,12 +33,14 @@ export class Publisher {
   readonly #player: Player;
   readonly #absence = new Absence();
   #microphone: Microphone | undefined;
+  #spare: Microphone | undefined; // connected in advance, without a device
   #acquiring: Promise<void> | undefined; // the attempt that acquired the microphone or is acquiring it
   #closes = 0; // the number of calls to close, by which a pending call detects that it was cancelled
   #requesting = false; // a request for a turn is in flight, so the microphone must stay acquired
   #mutes = 0; // the number of times that the user has muted
   #turn: { queued: boolean; expires: number } | undefined; // set while a request to speak from this device may unmute at its turn
   #unmuting: ReturnType<typeof setTimeout> | undefined; // runs while the feed may not show the user's unmute yet
+  #mutedInRoom = true; // at the last call of syncMute
   #prepared = false; // the client has already tried to acquire the microphone for the next turn
   #suspended = false; // see suspended
   #unmuteAfterInterruption = false;
@@ -54,7 +57,7 @@ export class Publisher {
   }
 
   get microphone(): Microphone | undefined {
-    return this.#microphone;
+    return this.#microphone ?? this.#spare;
   }
 
   /** requested records a request of the user or their app. It is called as each request about the room starts. */
@@ -62,9 +65,9 @@ export class Publisher {
     if (method === "GET") return;
     if (/\/requests(\?|$)/.test(path)) this.cancelTurn();
     else if (path.endsWith(`/participants/${encodeURIComponent(this.#session.me ?? "")}/mute`)) {
-      this.#setSelfMuted(method === "POST");
+      this.#setSelfMuted(method === "POST", method !== "POST");
       if (method === "POST") return void done.catch((error: unknown) => refused(error) || (this.#muteDue = Date.now() + muteRetryMs));
-      const confirmed = () => this.#session.shown.value.selfMuted || this.#setSelfMuted(false);
+      const confirmed = () => this.#session.shown.value.selfMuted || this.#setSelfMuted(false, this.#session.shown.value.unconfirmed);
       done.then(confirmed, () => this.#setSelfMuted(true));
     }
   }
@@ -81,6 +84,17 @@ export class Publisher {
     if (this.#absence.observe(now, on || (joined && !waits), on && (stalled || voice.at !== "up")) && !view?.participants[me]?.bot) this.#absent();
     else if (now >= this.#muteDue && selfMuted && voice.at === "up") api.mute(me).catch(() => undefined); // requested schedules the next attempt
     this.#microphone?.setMuted(!isOpen(voiceOf(this.#session)), shown.value.playing);
+    this.#holdConnection();
+  }
+
+  /** holdConnection keeps a connection ready for a user who may speak soon. It needs no device and no permission. */
+  #holdConnection(): void {
+    const { shown, me = "", role, waits } = this.#session;
+    const { joined, delayed, view } = shown.value;
+    const soon =
+      joined && view && !waits && !delayed && hasWebRTC() && (onStage(role) || view.invitations[me] || (place(view, me) || Infinity) <= callersAhead);
+    if (!soon) this.#spare = void this.#spare?.close();
+    else if (!view.participants[me]?.live) (this.#microphone ?? (this.#spare ??= this.#create())).hold();
   }
 
   /** absent mutes the user after a sleep or a long outage, and cancels everything that would unmute them. */
@@ -92,7 +106,7 @@ export class Publisher {
     this.#unmuteAfterInterruption = this.#unmuteWhenConnected = false;
     if (!open) return;
     this.#muteDue = Date.now() + sleepMs; // the connection may only appear to be up, while the user speaks from another device
-    this.#session.shown.set({ selfMuted: true, held: false, playing: false, wasAway: true });
+    this.#session.shown.set({ selfMuted: true, unconfirmed: false, held: false, playing: false, wasAway: true });
     this.#options.news({ is: "mic-away" });
   }
 
@@ -103,7 +117,7 @@ export class Publisher {
     this.#session.shown.set({ unmutesAtTurn: false });
   }
 
-  #setSelfMuted(selfMuted: boolean): void {
+  #setSelfMuted(selfMuted: boolean, unconfirmed = false): void {
     clearTimeout(this.#unmuting);
     const expire = () => {
       this.#unmuting = undefined;
@@ -111,7 +125,7 @@ export class Publisher {
     };
     this.#unmuting = selfMuted ? undefined : setTimeout(expire, feedLagMs);
     this.#muteDue = Infinity;
-    this.#session.shown.set(selfMuted ? { selfMuted } : { selfMuted, wasAway: false });
+    this.#session.shown.set({ selfMuted, unconfirmed, ...(!selfMuted && { wasAway: false }) });
     this.syncMute();
   }
 
@@ -173,7 +187,8 @@ export class Publisher {
 
   /**
    * setMuted updates the user's mute state in the room. Muting applies locally at once, and is retried in the background.
-   * Unmuting waits for the room to confirm. While the microphone is connecting, unmuting is deferred, because a room may mute each new connection.
+   * Unmuting sends at once, and the node forwards that speech when the room has confirmed it.
+   * While the microphone is connecting, unmuting is deferred, because a room may mute each new connection.
    */
   async setMuted(muted: boolean): Promise<void> {
     const me = this.#session.me;
@@ -284,6 +299,9 @@ export class Publisher {
     const { view, muting, interrupted } = this.#session.shown.value;
     if (view?.recording?.on) this.#startBackfill();
     const mutedInRoom = view?.participants[this.#session.me ?? ""]?.muted !== false;
+    // Until the request is answered, a view that has not changed may predate an earlier mute.
+    if (!this.#unmuting || (!mutedInRoom && (this.#mutedInRoom || !muting))) this.#session.shown.set({ unconfirmed: false });
+    this.#mutedInRoom = mutedInRoom;
     if (mutedInRoom && !muting && !this.#unmuting) this.#session.shown.set({ selfMuted: true }); // only the user can undo a host's mute
     if (interrupted && !muting && !isMuted(this.#session) && !this.#unmuteAfterInterruption) void this.#interrupted(true);
   }
@@ -308,42 +326,16 @@ export class Publisher {
 
   async #acquireOnce(): Promise<void> {
     if (!hasWebRTC()) throw new DOMException("no WebRTC", "NotSupportedError");
-    const { api, room, route } = this.#options;
     const { settings } = this.#session.shown.value;
-    const create = (sound: Sound) =>
-      new Microphone({
-        api,
-        room,
-        route,
-        sound,
-        changed: (line, error) => this.#connectionChanged(line, error),
-        stalled: (stalled) => {
-          this.#session.shown.set({ stalled });
-          this.enforce();
-        },
-        captured: (track) => {
-          this.#session.shown.set({ track });
-          this.#unmuteAfterInterruption = false;
-          // The previous track reports no more. Playback stays paused, because the new device may replace removed headphones.
-          if (!track.muted) this.#player.forgetCall();
-          if (this.#session.shown.value.interrupted || track.muted) void this.#interrupted(track.muted || this.#suspended);
-        },
-        unplugged: () => void this.#unplugged(),
-        interrupted: (is) => {
-          void this.#interrupted(is);
-          this.#player.interrupted(is);
-        },
-      });
-    let microphone = (this.#microphone = create(settings));
+    const microphone = (this.#microphone = this.#spare ?? this.#create());
+    this.#spare = undefined;
     this.#session.shown.set({ microphone: "asking", elsewhere: false });
     try {
       try {
-        await microphone.input.open();
+        await microphone.input.open(settings);
       } catch (error) {
         if (settings.device === "" || !missing(error) || this.#microphone !== microphone) throw error;
-        microphone.close();
-        microphone = this.#microphone = create({ ...settings, device: "" });
-        await microphone.input.open();
+        await microphone.input.open({ ...settings, device: "" });
         if (this.#microphone === microphone) this.#options.news({ is: "mic-usual" });
       }
       if (this.#microphone === microphone) this.#session.shown.set({ microphone: "ready" });
@@ -351,6 +343,33 @@ export class Publisher {
       if (this.#microphone === microphone) this.close(); // a later attempt may hold another microphone
       throw error;
     }
+  }
+
+  #create(): Microphone {
+    const { api, room, route } = this.#options;
+    return new Microphone({
+      api,
+      room,
+      route,
+      sound: this.#session.shown.value.settings,
+      changed: (line, error) => this.#connectionChanged(line, error),
+      stalled: (stalled) => {
+        this.#session.shown.set({ stalled });
+        this.enforce();
+      },
+      captured: (track) => {
+        this.#session.shown.set({ track });
+        this.#unmuteAfterInterruption = false;
+        // The previous track reports no more. Playback stays paused, because the new device may replace removed headphones.
+        if (!track.muted) this.#player.forgetCall();
+        if (this.#session.shown.value.interrupted || track.muted) void this.#interrupted(track.muted || this.#suspended);
+      },
+      unplugged: () => void this.#unplugged(),
+      interrupted: (is) => {
+        void this.#interrupted(is);
+        this.#player.interrupted(is);
+      },
+    });
   }
 
   /**

@@ -61,6 +61,7 @@ export interface SessionState {
   quiet: boolean; // nobody else has spoken for a while
   wasAway: boolean; // the user is muted because of a sleep or a long outage
   selfMuted: boolean; // the user has not unmuted on this device since they were last muted
+  unconfirmed: boolean; // the user has unmuted and the room does not show it yet; the node keeps their speech until it does
   unmutesAtTurn: boolean; // the user has accepted that their next turn opens the microphone
   muting: boolean; // a mute or unmute request is in flight
   held: boolean; // the push-to-talk button or key is down
@@ -169,6 +170,7 @@ export function initialState(settings: Settings): SessionState {
     quiet: false,
     wasAway: false,
     selfMuted: true,
+    unconfirmed: false,
     unmutesAtTurn: false,
     muting: false,
     held: false,
