@@ -1,5 +1,6 @@
 // The replay of the embedded player (see embed.ts).
 import { countPlay } from "./client/core/plays.ts";
+import { answers } from "./client/core/answers.ts";
 import { Problem } from "./client/core/problem.ts";
 import type { Recorded } from "./client/core/recorded.ts";
 import { placeOfMoment, placeOfPassage } from "./client/core/recorded.ts";
@@ -11,13 +12,6 @@ const files = { opus: "recording.opus", m4a: "recording.m4a", mp3: "recording/fi
 
 /** The first retry after a failed load comes after one to two times this delay. The player's polls make the later ones. */
 const retryMs = 2_000;
-
-/** answers reports whether a node serves a file or says that it has none, as opposed to failing. */
-const answers = (url: string): Promise<boolean> =>
-  fetch(url, { method: "HEAD", signal: AbortSignal.timeout(10_000) }).then(
-    ({ ok, status }) => ok || status === 404,
-    () => false,
-  );
 
 interface Options {
   api: RoomApi;
