@@ -188,15 +188,15 @@ func (h *Server) Refuse(w http.ResponseWriter, r *http.Request, kind Kind, err e
 	cors(w.Header())
 	counted := &statusWriter{ResponseWriter: w}
 	h.fail(counted, r, err)
-	if r.PathValue("session") == "" && isJoin(r, kind) {
+	if r.PathValue("session") == "" && isJoin(r) {
 		h.Metrics.Joins.With(counted.joinResult()).Inc()
 	}
 	h.refused(counted, r, kind)
 }
 
-// isJoin reports whether a request for a session counts in the metrics. No user waits for a monitor or for a held microphone.
-func isJoin(r *http.Request, kind Kind) bool {
-	return !IsSet(r.URL.Query(), ProbeParameter) && !(kind == Publish && IsSet(r.URL.Query(), holdParameter))
+// isJoin reports whether a refused offer counts in the metrics. No user waits for a monitor, and a client repeats a refused held offer as an ordinary one.
+func isJoin(r *http.Request) bool {
+	return !IsSet(r.URL.Query(), ProbeParameter) && !IsSet(r.URL.Query(), holdParameter)
 }
 
 // Endpoint serves the address at which sessions are opened.
@@ -214,7 +214,7 @@ func (h *Server) Endpoint(w http.ResponseWriter, r *http.Request, kind Kind) {
 		if waiting, ok := errors.AsType[*Waiting](counted.err); ok && waiting.Repeated {
 			return // a listener in line is counted and logged once
 		}
-		if counted.status != http.StatusCreated && isJoin(r, kind) { // a session counts when it connects, or fails to
+		if counted.status != http.StatusCreated && isJoin(r) { // a session counts when it connects, or fails to
 			h.Metrics.Joins.With(counted.joinResult()).Inc()
 		}
 		h.refused(counted, r, kind)
