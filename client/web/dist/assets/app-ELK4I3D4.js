@@ -1,0 +1,1 @@
+import"./chunk-M5OL7WW6.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-SF4ICCFG.js";import"./chunk-XGXZ4PI6.js";import"./chunk-EYGTCVVZ.js";import"./chunk-H4HIF7UY.js";import"./chunk-MQSMOFOW.js";import"./chunk-MA6LHIIV.js";import"./chunk-IYF6I476.js";import"./chunk-UTBQ3OEB.js";import"./chunk-FDE5TFMS.js";import"./chunk-BA5PX3QS.js";import"./chunk-MAAPPDHM.js";export{a as ProfileSheet};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-MA6LHIIV.js";import"./chunk-IYF6I476.js";import"./chunk-UTBQ3OEB.js";import"./chunk-FDE5TFMS.js";import"./chunk-BA5PX3QS.js";import"./chunk-MAAPPDHM.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-WHRY7JFC.js";import"./chunk-MQSMOFOW.js";import"./chunk-BA5PX3QS.js";import"./chunk-MAAPPDHM.js";export{b as Withdraw,c as WithdrawAfter,d as WithdrawalPage,a as useCopyWithdrawal};
