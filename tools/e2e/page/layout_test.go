@@ -144,7 +144,7 @@ func (l *layoutChecker) check(name string) { l.t.Helper(); l.checkCombinations(n
 // fits or scrolls.
 func (l *layoutChecker) checkDialog(name string) { l.t.Helper(); l.checkCombinations(name, 2, 1) }
 
-// sweep is like check, for a screen that TestCalmPage covers in CI. It runs only with ROTUNDA_THOROUGH.
+// sweep is like check, for a screen that TestCalmPage also covers. It runs only with ROTUNDA_THOROUGH.
 func (l *layoutChecker) sweep(name string) {
 	l.t.Helper()
 	if e2e.Thorough {

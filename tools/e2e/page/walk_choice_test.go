@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// walkScreen is what a user of the walk can do now.
+// walkScreen describes the current screen of a user of the walk.
 type walkScreen struct {
 	Controls  []walkControl
 	Sheet     string // the title of the open sheet, or ""

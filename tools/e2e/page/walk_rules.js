@@ -13,7 +13,7 @@
     const sending = await sends();
     const buttons = shown(".mic-button.open");
     if (sending && !buttons.some((e) => !e.disabled && walk.reachable(e))) yield { text: "the microphone sends, but no button can mute it" };
-    if (!sending && buttons.some((e) => e.textContent.includes("You are live"))) yield { text: "the screen says You are live, but nothing is sent", slow: true };
+    if (!sending && buttons.some((e) => e.textContent.includes("You are live"))) yield { text: "the user seems live, but nothing is sent", slow: true };
   }
 
   /** taps checks the second tap of a pair. Whatever the first tap has put under the finger is younger than the time between the two. */

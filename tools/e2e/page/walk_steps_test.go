@@ -46,6 +46,9 @@ func (w *walk) take(u *walker, c choice, s walkScreen) {
 	if len(refusals) == 0 || u.offline || (c.action != pressOnce && c.action != pressTwice) {
 		return
 	}
+	if slices.Contains(refusals, "Raid protection has paused entry for new guests.") {
+		return // only the node knows which guests a raid keeps out, so the page offers to join and names the condition
+	}
 	w.log("%s: press %q again after %q", u.who, c.control, refusals)
 	if again := w.perform(u, choice{action: pressOnce, control: c.control}, s); len(again) > 0 {
 		w.report(u, 3, fmt.Sprintf("%q is offered, but is refused: %q", c.control, again))
