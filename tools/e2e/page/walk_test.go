@@ -32,7 +32,9 @@ var (
 )
 
 const (
-	fixedSeed, thoroughSeeds = "5", "1-30"
+	// With the fixed seed, the host taps Mute twice, a caller gets the turn in the lobby, and a replay is downloaded after a move.
+	// If a change of the page's controls alters these steps, choose another seed that has them.
+	fixedSeed, thoroughSeeds = "280215", "1-30"
 	// In each round, every user takes one step.
 	liveRounds, replayRounds = 20, 5
 	// A violation must last this long. One that depends on the network must last for half of e2e.Patience.
