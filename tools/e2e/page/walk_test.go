@@ -32,7 +32,7 @@ var (
 )
 
 const (
-	// With the fixed seed, the host taps Mute twice, a caller gets the turn in the lobby, and a replay is downloaded after a move.
+	// With the fixed seed, the host taps Mute twice, and a caller gets the turn while in the lobby.
 	// If a change of the page's controls alters these steps, choose another seed that has them.
 	fixedSeed, thoroughSeeds = "280215", "1-30"
 	// In each round, every user takes one step.
