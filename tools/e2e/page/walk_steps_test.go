@@ -12,6 +12,9 @@ import (
 	"rotunda/tools/e2e"
 )
 
+// expectedRefusals are the sentences for the conditions that only a node can check.
+var expectedRefusals = []string{"Raid protection has paused entry for new guests.", "Wait a few seconds before you send another question."}
+
 // takeRounds lets the users take turns.
 func (w *walk) takeRounds(n int) {
 	for range n {
@@ -46,8 +49,8 @@ func (w *walk) take(u *walker, c choice, s walkScreen) {
 	if len(refusals) == 0 || u.offline || (c.action != pressOnce && c.action != pressTwice) {
 		return
 	}
-	if slices.Contains(refusals, "Raid protection has paused entry for new guests.") {
-		return // only the node knows which guests a raid keeps out, so the page offers to join and names the condition
+	if slices.ContainsFunc(refusals, func(words string) bool { return slices.Contains(expectedRefusals, words) }) {
+		return
 	}
 	w.log("%s: press %q again after %q", u.who, c.control, refusals)
 	if again := w.perform(u, choice{action: pressOnce, control: c.control}, s); len(again) > 0 {
