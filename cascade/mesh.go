@@ -50,7 +50,7 @@ type Mesh struct {
 	endpoint *link.Endpoint
 	wake     chan struct{} // capacity 1; a token when there is something to plan or to dial. Never closed
 	regions  atomic.Pointer[map[netip.AddrPort]rotunda.Region]
-	onFetch  atomic.Pointer[func(context.Context, peerauth.Peer, []byte) []byte]
+	onCall   atomic.Pointer[func(context.Context, peerauth.Peer, []byte) ([]byte, error)]
 	onUplink atomic.Pointer[func(*link.UplinkStream)]
 	revoked  atomic.Pointer[[]rotunda.NodeID] // sorted
 
@@ -123,7 +123,7 @@ func (m *Mesh) open() (err error) {
 	}
 	m.endpoint, err = link.New(link.Config{
 		Conn: conn, Self: peerauth.Identity{Region: self.Region, ID: self.ID}, Certificate: m.cfg.Certificate, Roots: m.cfg.Roots,
-		Known: m.known, Answer: m.answerFetch, Uplinked: m.acceptUplink, Revoked: m.Revoked, Network: m.cfg.Gossip.Network, Metrics: m.metrics,
+		Known: m.known, Serve: m.serveCall, Uplinked: m.acceptUplink, Revoked: m.Revoked, Network: m.cfg.Gossip.Network, Metrics: m.metrics,
 		Watchdog: m.cfg.Watchdog, CutoffChanged: m.rerank, Newest: func(id rotunda.NodeID) *x509.Certificate { return m.gossip.Certificate(id) },
 	})
 	if err != nil {

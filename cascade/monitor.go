@@ -10,6 +10,7 @@ import (
 	"rotunda"
 	"rotunda/cascade/link"
 	"rotunda/cascade/plan"
+	"rotunda/internal/peercall"
 	"rotunda/internal/wait"
 )
 
@@ -121,7 +122,7 @@ func (o *Monitor) probeAll(ctx context.Context, began time.Time, members []rotun
 	return probes
 }
 
-// probe tests a member's cascade port with a Fetch call, which nodes of all versions answer. If the call takes longer
+// probe tests a member's cascade port with an invalid call, to which every node responds. If the call takes longer
 // than tcpProbeAfter, a TCP connection to the member's gossip port shows whether the process is running.
 func (m *Mesh) probe(ctx context.Context, n rotunda.Member) plan.Probe {
 	ctx, cancel := context.WithTimeout(ctx, probeMax)
@@ -129,8 +130,8 @@ func (m *Mesh) probe(ctx context.Context, n rotunda.Member) plan.Probe {
 	m.probeLink(n.ID)
 	tcp := make(chan plan.Probe, 1)
 	go func() { tcp <- m.probeTCP(ctx, n, cancel) }()
-	_, err := m.Fetch(ctx, n.ID, []byte{0})
-	if err != nil && !errors.Is(err, link.ErrFetch) && !errors.Is(err, link.ErrBusy) { // both come from a node that responds
+	_, err := m.Call(ctx, n.ID, []byte{0})
+	if !peercall.Responded(err) && !errors.Is(err, link.ErrCall) && !errors.Is(err, link.ErrBusy) { // both come from a node that responds
 		if probe := <-tcp; probe == plan.Down || !m.linked()[n.ID] { // an overloaded node can miss a handshake, so a working link counts as reachable
 			return probe
 		}

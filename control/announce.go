@@ -2,7 +2,6 @@ package control
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"sync"
 	"time"
@@ -175,46 +174,26 @@ func (c *Control) fetchAnnounced(f *follower) {
 		if done {
 			return
 		}
-		if entries, err := c.fetchEntries(f.gone, peer, f.id, after); err == nil {
+		entries, err := entriesCall.Call(f.gone, c.cfg.Neighbours.Call, peer, entriesRequest{f.id, after})
+		if err == nil {
 			c.adoptFromPeer(f.id, entries)
 		}
 	}
 }
 
-// entriesRequest asks a peer for a room's entries after a sequence number. The response is a JSON array of them.
+var entriesCall = peercall.Method[entriesRequest, []eventlog.Entry]{Protocol: peercall.RoomEntries, Timeout: peerLoadTimeout}
+
+// entriesRequest asks a peer for a room's entries after a sequence number.
 type entriesRequest struct {
-	Version int            `json:"v"`
-	Room    rotunda.RoomID `json:"room"`
-	After   uint64         `json:"after"`
+	Room  rotunda.RoomID `json:"room"`
+	After uint64         `json:"after"`
 }
 
-func (c *Control) fetchEntries(ctx context.Context, peer rotunda.NodeID, id rotunda.RoomID, after uint64) ([]eventlog.Entry, error) {
-	ctx, cancel := context.WithTimeout(ctx, peerLoadTimeout)
-	defer cancel()
-	request, err := json.Marshal(entriesRequest{peercall.RoomEntries.Version, id, after})
-	if err != nil {
-		return nil, err
-	}
-	encoded, err := c.cfg.Neighbours.Ask(ctx, peer, request)
-	if err != nil {
-		return nil, err
-	}
-	var entries []eventlog.Entry
-	err = json.Unmarshal(encoded, &entries)
-	return entries, err
-}
-
-// ServeEntries is the handler for [peercall.RoomEntries].
-func (c *Control) ServeEntries(_ context.Context, request []byte) []byte {
-	var q entriesRequest
-	if json.Unmarshal(request, &q) != nil {
-		return nil
-	}
+func (c *Control) serveEntries(_ context.Context, q entriesRequest) ([]eventlog.Entry, error) {
 	f := c.followers.loaded(q.Room)
 	if f == nil {
-		return nil
+		return nil, errNotLoaded
 	}
 	entries := slices.DeleteFunc(slices.Clone(f.currentTail().Copy().Entries), func(e eventlog.Entry) bool { return e.Seq <= q.After })
-	encoded, _ := json.Marshal(lastEntries(entries, fetchedBytesMax)) // cannot fail
-	return encoded
+	return lastEntries(entries, fetchedBytesMax), nil
 }

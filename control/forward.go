@@ -20,15 +20,16 @@ import (
 const (
 	// forwardMinCommands is the smallest batch that is forwarded to the home. forwardMaxCommands is the largest.
 	forwardMinCommands, forwardMaxCommands = 8, 800
-	// forwardBytes is the maximum size of a forwarded request. It is cascade.QuestionMax minus space for the room ID.
-	forwardBytes = 127 << 10
+	// forwardBytes is the maximum size of a forwarded request. It leaves space for the room ID.
+	forwardBytes = peercall.RequestMax - 1<<10
 	// forwardTimeout limits a call to the home. forwardBackoff is how long forwarding pauses after a failed call.
 	forwardTimeout, forwardBackoff = 3 * time.Second, 10 * time.Second
 )
 
+var forwardCall = peercall.Method[forwardRequest, forwardResponse]{Protocol: peercall.Forward}
+
 // forwardRequest asks a room's home to commit crowd commands (see isCrowdCommand).
 type forwardRequest struct {
-	Version  int               `json:"v"`
 	Room     rotunda.RoomID    `json:"room"`
 	Commands []json.RawMessage `json:"commands"` // each is a forwardedCommand
 }
@@ -71,7 +72,7 @@ func (c forwardedCommand) command() room.Command {
 
 // forwardResponse reports which commands were committed. The room's state at sequence number Seq includes all of them.
 type forwardResponse struct {
-	Version   int     `json:"v"`
+	Version   int     `json:"v"` // 0.9.0 requires it
 	Seq       uint64  `json:"seq"`
 	Committed []bool  `json:"kept"`
 	Stored    []int64 `json:"stored,omitempty"` // bytes for each command
@@ -118,10 +119,12 @@ func (b *batcher) endForward(cmds []*pendingCommand, answered bool) (start bool)
 
 // sendToHome forwards commands, replies to those that the home committed, and returns the rest.
 func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, cmds []*pendingCommand) (rest []*pendingCommand, answered bool) {
-	e, bytes := forwardRequest{Version: peercall.Forward.Version, Room: f.id}, 0
+	e := forwardRequest{Room: f.id}
+	bytes := 0
 	for i, p := range cmds {
 		b, err := json.Marshal(newForwardedCommand(p))
-		if bytes += len(b) + 1; err != nil || bytes > forwardBytes {
+		bytes += len(b) + 1
+		if err != nil || bytes > forwardBytes {
 			cmds, rest = cmds[:i], cmds[i:]
 			break
 		}
@@ -130,15 +133,10 @@ func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, cmds []*pendingCo
 	for _, p := range cmds {
 		p.local = true // forward each command at most once
 	}
-	question, err := json.Marshal(e)
-	if err != nil {
-		return slices.Concat(cmds, rest), false
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), wr.c.Timeout(forwardTimeout))
 	defer cancel()
-	answer, err := wr.cfg.Neighbours.Ask(ctx, home, question)
-	var d forwardResponse
-	if err != nil || json.Unmarshal(answer, &d) != nil || d.Version != peercall.Forward.Version || len(d.Committed) != len(cmds) || len(d.Stored) != len(cmds) {
+	d, err := forwardCall.Call(ctx, wr.cfg.Neighbours.Call, home, e)
+	if err != nil || len(d.Committed) != len(cmds) || len(d.Stored) != len(cmds) {
 		for _, p := range cmds { // the home may have committed the commands despite the failure
 			p.outcomeUnknown = true
 		}
@@ -170,12 +168,6 @@ func (f *follower) waitForSeq(ctx context.Context, seq uint64) *room.State {
 			return s
 		}
 	}
-}
-
-// ServeForward handles a [peercall.Forward] call: it commits the commands that another node has forwarded to this node,
-// the room's home.
-func (c *Control) ServeForward(ctx context.Context, request []byte) []byte {
-	return peercall.JSON(c.writer.commitForwarded)(ctx, request)
 }
 
 // commitForwarded queues a peer's commands in order and waits for their results.

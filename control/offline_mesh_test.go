@@ -113,7 +113,7 @@ func (m *mesh) neighbours(name rotunda.NodeID) *Neighbours {
 			m.broadcast(name, func(to *meshNode) { to.ReceiveAnnouncement(name, a) })
 			return nil
 		},
-		Ask: func(ctx context.Context, to rotunda.NodeID, question []byte) ([]byte, error) {
+		Call: func(ctx context.Context, to rotunda.NodeID, question []byte) ([]byte, error) {
 			m.mu.Lock()
 			node, lie, cut := m.nodes[to], m.lies[to], m.cut[to] || m.cut[name]
 			m.mu.Unlock()
@@ -122,8 +122,10 @@ func (m *mesh) neighbours(name rotunda.NodeID) *Neighbours {
 				return nil, ctx.Err()
 			}
 			time.Sleep(2 * m.delay)
-			calls := peercall.Table{peercall.RoomState: node.ServeState, peercall.RoomEntries: node.ServeEntries, peercall.Forward: node.ServeForward}
-			answer := calls.Serve(ctx, peercall.Caller{Inside: func(rotunda.RoomID) bool { return true }}, question)
+			answer, err := node.Calls().Serve(ctx, peercall.Caller{Inside: func(rotunda.RoomID) bool { return true }}, question)
+			if err != nil {
+				return nil, fmt.Errorf("%w: %v", peercall.ErrNoResult, err)
+			}
 			if lie != nil {
 				answer = lie(answer)
 			}

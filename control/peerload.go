@@ -3,7 +3,6 @@ package control
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -19,8 +18,8 @@ import (
 type Neighbours struct {
 	// Members returns the core nodes of the mesh. It must not block.
 	Members func() []rotunda.Member
-	// Ask sends a request to another node (see package peercall) and returns the response. It must return when ctx ends.
-	Ask func(ctx context.Context, node rotunda.NodeID, question []byte) (answer []byte, err error)
+	// Call reaches the Control.Calls of another node.
+	Call peercall.Transport
 	// Announce passes a message to Control.ReceiveAnnouncement on the other core nodes. It must not block.
 	Announce func(Announcement) error
 }
@@ -36,13 +35,21 @@ const (
 	nextPeerDelay    = 300 * time.Millisecond
 )
 
-// errNoPeerState means that no peer returned the room.
-var errNoPeerState = errors.New("no peer returned the room")
+var (
+	errNoPeerState = errors.New("no peer returned the room")
+	errNotLoaded   = errors.New("this node has not loaded the room from the log")
+)
+
+var stateCall = peercall.Method[stateRequest, stateResponse]{Protocol: peercall.RoomState, ResponseMax: stateResponseMax}
+
+// Calls returns the handlers of the calls that other nodes make through Neighbours.Call.
+func (c *Control) Calls() peercall.Table {
+	return peercall.Join(stateCall.Serve(c.serveState), entriesCall.Serve(c.serveEntries), forwardCall.Serve(c.writer.commitForwarded))
+}
 
 // stateRequest asks a peer for a room's state.
 type stateRequest struct {
-	Version int            `json:"v"`
-	Room    rotunda.RoomID `json:"room"`
+	Room rotunda.RoomID `json:"room"`
 }
 
 // stateResponse holds a room's snapshot and its pending offline decisions, each sealed by the node that made it.
@@ -54,42 +61,34 @@ type stateResponse struct {
 	Facts   [][]byte `json:"facts,omitempty"`
 }
 
-// ServeState is the handler for [peercall.RoomState]. It returns nil unless this node has loaded the room from the log
-// and understands all its events.
-func (c *Control) ServeState(_ context.Context, request []byte) []byte {
+// serveState returns a room's state if this node has loaded it from the log and understands all its events.
+func (c *Control) serveState(_ context.Context, w stateRequest) (stateResponse, error) {
 	fs := c.followers
-	var w stateRequest
-	if json.Unmarshal(request, &w) != nil || w.Room.Valid() != nil {
-		return nil
-	}
 	f := fs.loaded(w.Room)
 	if f == nil {
-		return nil
+		return stateResponse{}, errNotLoaded
 	}
 	f.mu.Lock()
 	o := f.opened
 	f.mu.Unlock()
 	if o.state == nil || o.peer != "" || o.odd {
-		return nil
+		return stateResponse{}, errNotLoaded
 	}
 	data, err := fs.c.pack(o.state)
 	if err != nil {
 		fs.cfg.Logger.Warn("failed to encode room state for a peer", "room", w.Room, "error", err)
-		return nil
+		return stateResponse{}, err
 	}
 	l := stateResponse{Version: peercall.RoomState.Version, Seq: o.tail.At.Seq, Hash: o.tail.At.Hash[:], Data: data}
 	bytes := len(data)
 	for _, sealed := range fs.c.offline.sealed(w.Room) {
-		if bytes += len(sealed); bytes > stateResponseMax/2 { // leave space for base64; the decisions that do not fit are rebroadcast anyway
+		bytes += len(sealed)
+		if bytes > stateResponseMax/2 { // leave space for base64; the decisions that do not fit are rebroadcast anyway
 			break
 		}
 		l.Facts = append(l.Facts, sealed)
 	}
-	b, err := json.Marshal(l)
-	if err != nil {
-		return nil
-	}
-	return b
+	return l, nil
 }
 
 // confirmPeerState checks that the log contains the position of a room state that was loaded from a peer, and then
@@ -125,10 +124,6 @@ func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opene
 	if fs.cfg.Neighbours == nil {
 		return opened{}, errNoPeerState
 	}
-	question, err := json.Marshal(stateRequest{peercall.RoomState.Version, id})
-	if err != nil {
-		return opened{}, err
-	}
 	ctx, cancel := context.WithTimeout(ctx, peerLoadTimeout)
 	defer cancel()
 	type reply struct {
@@ -152,7 +147,7 @@ func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opene
 			asked++
 			next.Reset(nextPeerDelay)
 			go func() { // the goroutine exits at the latest when ctx ends
-				answer, err := fs.cfg.Neighbours.Ask(ctx, lender, question)
+				answer, err := stateCall.Call(ctx, fs.cfg.Neighbours.Call, lender, stateRequest{id})
 				var o opened
 				if err == nil {
 					o, err = fs.acceptPeerState(id, answer)
@@ -161,10 +156,11 @@ func (fs *followers) loadFromPeer(ctx context.Context, id rotunda.RoomID) (opene
 				replies <- reply{o, err}
 			}()
 		case r := <-replies:
-			if answered++; r.err == nil {
+			answered++
+			if r.err == nil {
 				return r.o, nil
 			}
-			if !errors.Is(r.err, errNoPeerState) {
+			if !errors.Is(r.err, peercall.ErrNoResult) {
 				failed = fmt.Errorf("%w: %s: %w", errNoPeerState, r.o.peer, r.err)
 			}
 			next.Reset(0)
@@ -204,17 +200,7 @@ func (fs *followers) candidatePeers(id rotunda.RoomID) []rotunda.NodeID {
 
 // acceptPeerState validates a stateResponse: it must be for the requested room and no older than this node's
 // checkpoint. Its offline decisions are passed to Control.ReceiveDecision.
-func (fs *followers) acceptPeerState(id rotunda.RoomID, answer []byte) (opened, error) {
-	if len(answer) == 0 {
-		return opened{}, errNoPeerState
-	}
-	var l stateResponse
-	if len(answer) > stateResponseMax {
-		return opened{}, fmt.Errorf("peer response has %d bytes, the limit is %d", len(answer), stateResponseMax)
-	}
-	if err := json.Unmarshal(answer, &l); err != nil {
-		return opened{}, err
-	}
+func (fs *followers) acceptPeerState(id rotunda.RoomID, l stateResponse) (opened, error) {
 	at := eventlog.Position{Seq: l.Seq}
 	if l.Version != peercall.RoomState.Version || len(l.Hash) != len(at.Hash) || l.Seq == 0 || len(l.Data) > eventlog.SnapshotMax {
 		return opened{}, errors.New("peer response has an invalid version, position or size")

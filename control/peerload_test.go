@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
 	"rotunda/internal/peercall"
@@ -40,7 +39,7 @@ func TestLoadFromPeer(t *testing.T) {
 		if _, seen := b.checkpoints.position(id); seen {
 			t.Error("a node vouches for what it was lent")
 		}
-		if answer := b.ServeState(t.Context(), wishFor(t, id)); answer != nil {
+		if _, err := b.serveState(t.Context(), stateRequest{id}); !errors.Is(err, errNotLoaded) {
 			t.Error("what was lent is lent on")
 		}
 		w := b.watch(id)
@@ -57,7 +56,7 @@ func TestLoadFromPeer(t *testing.T) {
 		if at, _ := b.checkpoints.position(id); at.Seq != uint64(before+3) {
 			t.Errorf("the node vouches for the log up to %d, want %d", at.Seq, before+3)
 		}
-		if b.ServeState(t.Context(), wishFor(t, id)) == nil {
+		if _, err := b.serveState(t.Context(), stateRequest{id}); err != nil {
 			t.Error("what the log has confirmed is not lent")
 		}
 	})
@@ -172,7 +171,7 @@ func TestPeerStateIsValidated(t *testing.T) {
 		a, _, _ := m.three()
 		id := stage(a.node)
 		for _, q := range []string{"", "{", "[]", `{"v":1}`, `{"v":2,"room":"` + string(id) + `"}`, `{"v":1,"room":"../` + string(id) + `"}`, `{"v":1,"room":"abcdefghij"}`} {
-			if answer := (peercall.Table{peercall.RoomState: a.ServeState}).Serve(t.Context(), peercall.Caller{}, []byte(q)); answer != nil {
+			if _, err := stateCall.Serve(a.serveState).Serve(t.Context(), peercall.Caller{}, []byte(q)); err == nil {
 				t.Errorf("%s is answered", q)
 			}
 		}
@@ -251,12 +250,6 @@ func TestWhatNeverWasIsNotVouchedFor(t *testing.T) {
 	})
 }
 
-func wishFor(t *testing.T, id rotunda.RoomID) []byte {
-	b, err := json.Marshal(stateRequest{peercall.RoomState.Version, id})
-	must(t, err)
-	return b
-}
-
 // Whatever another node says is a question or a loan, or is left alone.
 func FuzzLoan(f *testing.F) {
 	f.Add([]byte(`{"v":1,"room":"abcdefghij"}`))
@@ -264,10 +257,15 @@ func FuzzLoan(f *testing.F) {
 	f.Add([]byte(`{"v":1,"seq":1,"hash":"AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=","data":"AQEAAP//"}`))
 	c := New(Config{Log: new(eventlog.Memory), Node: "a"})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if answer := c.ServeState(t.Context(), b); answer != nil {
+		if _, err := c.Calls()[peercall.RoomState](t.Context(), b); err == nil {
 			t.Error("a room is lent that nobody knows")
 		}
-		if o, err := c.followers.acceptPeerState("abcdefghij", b); err == nil && (o.state == nil || o.state.ID != "abcdefghij" || o.tail.At.Seq != o.state.Seq) {
+		var response stateResponse
+		if json.Unmarshal(b, &response) != nil {
+			return
+		}
+		o, err := c.followers.acceptPeerState("abcdefghij", response)
+		if err == nil && (o.state == nil || o.state.ID != "abcdefghij" || o.tail.At.Seq != o.state.Seq) {
 			t.Errorf("taken: %+v", o)
 		}
 	})

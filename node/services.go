@@ -148,7 +148,7 @@ func (n *Node) controlConfig(s *services) control.Config {
 	return control.Config{
 		Log: eventlog.RoomsOnly(s.log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: s.residency, Now: n.mesh.Now, ClockKnown: n.Started, Upstream: upstream,
 		CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outbox("outbox", floods.OfflineDecision), Disk: n.env.Files,
-		Neighbours: &control.Neighbours{Members: n.mesh.Cores, Ask: n.mesh.Fetch, Announce: n.announce}, PeerEntries: s.peerEntries,
+		Neighbours: &control.Neighbours{Members: n.mesh.Cores, Call: n.mesh.Call, Announce: n.announce}, PeerEntries: s.peerEntries,
 		Retention: n.cfg.Retention(), Expiry: s.expiry,
 		Erased: s.people.WasErased, ListenByRoom: !n.isEdge && len(n.logConfig().Endpoints) > 0,
 		Deletions: s.people, UserGone: s.userGone, CurrentName: s.people.CurrentName, RecordingAllowed: n.cfg.Recording.Allowed,
@@ -215,12 +215,8 @@ func (n *Node) publish(s *services) error {
 	n.drain.Attach(drain.Services{API: s.api, Rooms: s.rooms, Holder: holder, Segmenter: segmenter})
 	n.services.Store(s)
 
-	calls := s.features.Calls()
-	calls[peercall.RoomState], calls[peercall.Forward] = s.control.ServeState, s.control.ServeForward
-	calls[peercall.RoomEntries], calls[peercall.Settings] = s.control.ServeEntries, peercall.JSON(n.shared.ServeOrder)
-	calls[peercall.WebCertificate], calls[peercall.WebAsset] = n.certs.ServeACME, webserver.ServeAsset
-	calls[peercall.LogSection] = n.peers.ServeSection
-	n.mesh.OnFetch(func(ctx context.Context, from peerauth.Peer, request []byte) []byte {
+	calls := peercall.Join(s.features.Calls(), s.control.Calls(), n.shared.Calls(), n.certs.Calls(), n.peers.Calls(), webserver.Calls())
+	n.mesh.OnCall(func(ctx context.Context, from peerauth.Peer, request []byte) ([]byte, error) {
 		return calls.Serve(ctx, n.callerOf(ctx, s, from), request)
 	})
 	n.floods.ReceiveSealed(floods.OfflineDecision, s.control.ReceiveDecision)

@@ -18,7 +18,7 @@ var ErrBusy = errors.New("the node is busy")
 const (
 	// A node is busy if a handshake has waited for the processor for longer than queueMax, because audio waits in the same queue.
 	queueMax = rotunda.FrameDuration
-	// A busy node still admits busyRate uplinks and fetches a second, so that it makes progress under any load.
+	// A busy node still admits busyRate uplinks and calls a second, so that it makes progress under any load.
 	busyRate = 3
 	// refusalCode is the TLS alert internal_error (RFC 9001 §4.8), which crypto/tls sends when admit fails.
 	refusalCode quic.TransportErrorCode = 0x100 + 80
@@ -34,11 +34,17 @@ func stampArrival(ctx context.Context, _ *quic.ClientInfo) (context.Context, err
 // admit decides about a handshake before its key exchange and signatures. Links and lanes carry audio, and are always admitted.
 func (e *Endpoint) admit(h *tls.ClientHelloInfo) error {
 	arrived, _ := h.Context().Value(arrivalKey{}).(time.Time)
-	fetch, uplink := slices.Contains(h.SupportedProtos, ALPNFetch), slices.Contains(h.SupportedProtos, ALPNUplink)
-	if fetch && len(e.fetches) == fetchesMax || (fetch || uplink) && time.Since(arrived) > queueMax && !e.whileBusy.Allow() {
+	call := slices.Contains(h.SupportedProtos, ALPNCall) || slices.Contains(h.SupportedProtos, ALPNFetch)
+	uplink := slices.Contains(h.SupportedProtos, ALPNUplink)
+	if call && len(e.calls) == callsMax || (call || uplink) && e.overloaded(arrived) {
 		return ErrBusy
 	}
 	return nil
+}
+
+// overloaded reports whether to refuse work that has waited for the processor since the given time.
+func (e *Endpoint) overloaded(since time.Time) bool {
+	return time.Since(since) > queueMax && !e.whileBusy.Allow()
 }
 
 // isRefusal reports whether a dial has failed because of the peer's admit, or because its accept queue is full.

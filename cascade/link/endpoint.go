@@ -1,8 +1,8 @@
 // Package link is the QUIC connection between two nodes: mutual TLS 1.3 under ALPN "rotunda/1", frames in datagrams, and
 // one stream for control messages. It is the only importer of quic-go.
 //
-// A Link is one connection, and further ones for datagrams when one's congestion window is too small: see ALPNLane. What is
-// asked of one node and may be long to answer has a connection for itself: see ALPNFetch. Nothing here stands against two links to one peer: package cascade decides.
+// A Link is one connection, and further ones for datagrams when one's congestion window is too small: see ALPNLane. Calls
+// have their own connections: see ALPNCall. This package allows two links to one peer, and package cascade chooses between them.
 //
 // A link repairs losses with copies of frames, or with parity below QUIC if it is busy (see socket). If its path is congested, it sends
 // less, as package congestion decides.
@@ -71,9 +71,9 @@ type Config struct {
 	// Known reports whether a member is reached at the address. Handshakes from elsewhere pay a round trip to prove that
 	// their source is real (Retry); nil: all do.
 	Known func(netip.AddrPort) bool
-	// Answer answers a Fetch of the node from with at most FetchedMax octets; empty: it has nothing to say. It may be called
-	// concurrently and returns soon after ctx ends; nil: fetches are refused.
-	Answer func(ctx context.Context, from peerauth.Peer, question []byte) []byte
+	// Serve handles a Call of the authenticated node from. It is called concurrently, and must return soon after ctx ends.
+	// If it is nil, calls are refused.
+	Serve func(ctx context.Context, from peerauth.Peer, request []byte) ([]byte, error)
 	// Uplinked receives each stream that an edge opens on its uplink. If it is nil, uplinks are refused.
 	Uplinked func(*UplinkStream)
 	// CutoffChanged is called when Status.Cutoff of a link changes. It must not block, and may be nil.
@@ -96,10 +96,14 @@ type Endpoint struct {
 	transport *quic.Transport
 	limiter   *rate.Limiter
 	whileBusy *rate.Limiter // see admit
-	fetches   chan struct{} // one token for each fetch that is being answered
+	calls     chan struct{} // one token for each call that is being served
+	callers   atomic.Int32  // the number of incoming connections for calls
 	links     links
 	proof     atomic.Pointer[proof]
 	mistrust  atomic.Bool // see TakeMistrust
+
+	idleMu sync.Mutex  // guards idle
+	idle   []*callConn // the most recently used is last
 }
 
 // New makes an endpoint. It starts nothing.
@@ -115,7 +119,8 @@ func New(cfg Config) (*Endpoint, error) {
 		return nil, err
 	}
 	e := &Endpoint{cfg: cfg, limiter: rate.NewLimiter(unverifiedRate, unverifiedRate), links: links{byName: map[string]*Link{}}}
-	e.whileBusy, e.fetches = rate.NewLimiter(busyRate, 1), make(chan struct{}, fetchesMax)
+	e.whileBusy = rate.NewLimiter(busyRate, 1)
+	e.calls = make(chan struct{}, callsMax)
 	e.worked, _ = lru.New[string, netip.AddrPort](namesMax) // fails only for a size below 1
 	if err := e.SetIdentity(cfg.Certificate, cfg.Roots); err != nil {
 		return nil, err
@@ -157,16 +162,17 @@ func (e *Endpoint) SetIdentity(certificate tls.Certificate, roots *x509.CertPool
 }
 
 // Believes reports whether what the link's peer showed in the handshake proves it still: its authority may be gone, or its time over.
-func (e *Endpoint) Believes(l *Link) bool { return e.accepts(l, time.Now()) }
+func (e *Endpoint) Believes(l *Link) bool { return e.trusts(l.conn, l.usage(), time.Now()) }
 
 // AcceptsUntilExpiry reports whether the certificate from the link's handshake would be accepted at the end of its lifetime.
 func (e *Endpoint) AcceptsUntilExpiry(l *Link) bool {
-	return e.accepts(l, l.conn.ConnectionState().TLS.PeerCertificates[0].NotAfter)
+	return e.trusts(l.conn, l.usage(), l.conn.ConnectionState().TLS.PeerCertificates[0].NotAfter)
 }
 
-func (e *Endpoint) accepts(l *Link, at time.Time) bool {
-	_, err := peerauth.Verify(l.conn.ConnectionState().TLS.PeerCertificates, e.proof.Load().roots, at, l.usage())
-	return err == nil && !e.cfg.Revoked(l.Peer.ID)
+// trusts reports whether the peer's certificate from the handshake is valid at the given time, and the peer is not revoked.
+func (e *Endpoint) trusts(conn *quic.Conn, usage peerauth.Usage, at time.Time) bool {
+	id, err := peerauth.Verify(conn.ConnectionState().TLS.PeerCertificates, e.proof.Load().roots, at, usage)
+	return err == nil && !e.cfg.Revoked(id.ID)
 }
 
 func (e *Endpoint) dropped(reason string) { e.cfg.Metrics.CascadeDropped.With(reason).Inc() }
@@ -243,8 +249,8 @@ func (e *Endpoint) Run(ctx context.Context, accept func(*Link)) error {
 		case ALPNUplink:
 			answering.Go(func() { e.serveUplink(ctx, conn) })
 			continue
-		case ALPNFetch:
-			answering.Go(func() { e.answer(ctx, conn) })
+		case ALPNCall, ALPNFetch:
+			answering.Go(func() { e.serveCalls(ctx, conn) })
 			continue
 		}
 		if link, err := e.newLink(conn, false); err == nil {

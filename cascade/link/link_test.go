@@ -32,11 +32,12 @@ type node struct {
 	address string
 	metrics *metrics.Set
 	links   chan *link.Link // accepted
-	answer  atomic.Pointer[func(context.Context, peerauth.Identity, []byte) []byte]
+	answer  atomic.Pointer[func(context.Context, peerauth.Identity, []byte) ([]byte, error)]
+	revoked atomic.Bool // all peers are revoked
 }
 
-// answers has n answer fetches.
-func (n *node) answers(f func(ctx context.Context, from peerauth.Identity, question []byte) []byte) {
+// answers sets the handler of calls.
+func (n *node) answers(f func(ctx context.Context, from peerauth.Identity, request []byte) ([]byte, error)) {
 	n.answer.Store(&f)
 }
 
@@ -55,7 +56,8 @@ func newNodeOn(t testing.TB, ca *certtest.CA, id rotunda.NodeID, conn net.Packet
 	n := &node{id: peerauth.Identity{Region: "eu", ID: id}, address: conn.LocalAddr().String(), metrics: metrics.New("", ""), links: make(chan *link.Link, 16)}
 	n.Endpoint, err = link.New(link.Config{
 		Conn: conn, Self: n.id, Certificate: ca.Node("eu", id), Roots: ca.Roots(), Metrics: n.metrics,
-		Answer: func(ctx context.Context, from peerauth.Peer, q []byte) []byte {
+		Revoked: func(rotunda.NodeID) bool { return n.revoked.Load() },
+		Serve: func(ctx context.Context, from peerauth.Peer, q []byte) ([]byte, error) {
 			return (*n.answer.Load())(ctx, from.Identity, q)
 		},
 	})

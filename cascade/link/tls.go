@@ -32,8 +32,8 @@ func (e *Endpoint) tlsConfig() *tls.Config {
 func (e *Endpoint) serverTLS() *tls.Config {
 	c := e.tlsConfig()
 	c.NextProtos = append(c.NextProtos, ALPNLane)
-	if e.cfg.Answer != nil {
-		c.NextProtos = append(c.NextProtos, ALPNFetch)
+	if e.cfg.Serve != nil {
+		c.NextProtos = append(c.NextProtos, ALPNCall, ALPNFetch)
 	}
 	if e.cfg.Uplinked != nil {
 		c.NextProtos = append(c.NextProtos, ALPNUplink)

@@ -26,7 +26,7 @@ func (m *sentMeter) sample(total uint64) {
 	}
 }
 
-// countSent counts all bytes of a short-lived connection. Call it once, when the connection is no longer used.
+// countSent counts all bytes of a connection. Call it once, when the connection is no longer used.
 func (e *Endpoint) countSent(conn *quic.Conn) {
 	if peer, err := peerauth.Named(conn.ConnectionState().TLS.PeerCertificates[0]); err == nil { // verified in the handshake
 		m := e.meter(peer)

@@ -1,13 +1,13 @@
-// Package peercall routes the requests that one node sends to another, and checks their callers.
+// Package peercall implements typed calls between nodes: it encodes and routes them, and checks their callers.
 //
 // A request is a JSON object whose fields "v" and "recording" name its protocol. The values below are on the wire between
-// releases, so they must not change or be reused. A node answers a request that it does not know, or that the caller may not
-// send, with an empty response.
+// releases, so they must not change or be reused.
 package peercall
 
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 
@@ -98,37 +98,26 @@ func (c Callers) admit(from Caller, room rotunda.RoomID) bool {
 	return false
 }
 
-// Handler returns the response to a request, or nil if it has none. The request is untrusted input.
-type Handler func(ctx context.Context, request []byte) []byte
+// Table maps protocols to their handlers. Method.Serve and Join create it.
+type Table map[Protocol]func(ctx context.Context, request []byte) ([]byte, error)
 
-// JSON returns a handler that decodes the request, and encodes the result of answer. After any error, it has no response.
-func JSON[Q, R any](answer func(context.Context, Q) (R, error)) Handler {
-	return func(ctx context.Context, request []byte) []byte {
-		var q Q
-		if json.Unmarshal(request, &q) != nil {
-			return nil
-		}
-		r, err := answer(ctx, q)
-		if err != nil {
-			return nil
-		}
-		response, _ := json.Marshal(r) // nil after an error
-		return response
+// Join returns the union of tables.
+func Join(tables ...Table) Table {
+	all := Table{}
+	for _, t := range tables {
+		maps.Copy(all, t)
 	}
+	return all
 }
 
-// Table maps each protocol to its handler.
-type Table map[Protocol]Handler
-
-// Serve passes a request to the handler of its protocol, if the caller may use it. It returns nil for any other request, such as
-// the single zero byte with which the cascade checks that a node is reachable.
-func (t Table) Serve(ctx context.Context, from Caller, request []byte) []byte {
+// Serve passes a request to the handler of its protocol, if the caller may use it.
+func (t Table) Serve(ctx context.Context, from Caller, request []byte) ([]byte, error) {
 	var q struct {
 		Protocol
 		Room rotunda.RoomID `json:"room"`
 	}
 	if json.Unmarshal(request, &q) != nil || t[q.Protocol] == nil || !q.Callers().admit(from, q.Room) {
-		return nil
+		return nil, errors.New("the call is unknown, or the caller may not make it")
 	}
 	return t[q.Protocol](ctx, request)
 }

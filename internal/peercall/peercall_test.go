@@ -11,8 +11,10 @@ import (
 
 // The requests are written out, because released nodes send these bytes.
 func TestServeRoutesReleasedRequests(t *testing.T) {
-	named := func(name string) Handler { return func(context.Context, []byte) []byte { return []byte(name) } }
-	table := Table{RoomState: named("state"), Forward: named("forward"), Recordings: named("recordings")}
+	named := func(p Protocol, name string) Table {
+		return Method[struct{}, []byte]{Protocol: p}.Serve(func(context.Context, struct{}) ([]byte, error) { return []byte(name), nil })
+	}
+	table := Join(named(RoomState, "state"), named(Forward, "forward"), named(Recordings, "recordings"))
 	for request, want := range map[string]string{
 		`{"v":1,"room":"abc"}`:                     "state",
 		`{"v":2,"room":"abc","commands":[]}`:       "forward",
@@ -23,8 +25,9 @@ func TestServeRoutesReleasedRequests(t *testing.T) {
 		`{}`:                                       "",
 		"\x00":                                     "",
 	} {
-		if got := string(table.Serve(t.Context(), Caller{}, []byte(request))); got != want {
-			t.Errorf("Serve(%q) = %q, want %q", request, got, want)
+		got, err := table.Serve(t.Context(), Caller{}, []byte(request))
+		if string(got) != want || (err != nil) != (want == "") {
+			t.Errorf("Serve(%q) = %q, %v, want %q", request, got, err, want)
 		}
 	}
 }
@@ -50,12 +53,13 @@ func TestServeChecksTheCaller(t *testing.T) {
 	}
 	yes, no := func(rotunda.RoomID) bool { return true }, func(rotunda.RoomID) bool { return false }
 	for _, p := range append(Protocols(), Protocol{Version: 99}) {
-		table, got := Table{p: func(context.Context, []byte) []byte { return []byte("y") }}, ""
+		table, got := Table{p: func(context.Context, []byte) ([]byte, error) { return []byte("y"), nil }}, ""
 		for _, from := range []Caller{{Inside: yes}, {Inside: no}, {Edge: true, Inside: yes, Serves: yes}, {Edge: true, Inside: yes, Serves: no}} {
 			got += " "
 			for _, room := range []rotunda.RoomID{"abc", rotunda.PrivateID("abc"), rotunda.FencedID("abc")} {
 				request := fmt.Appendf(nil, `{"v":%d,"recording":%d,"room":%q}`, p.Version, p.Recording, room)
-				got += cmp.Or(string(table.Serve(t.Context(), from, request)), "-")
+				response, _ := table.Serve(t.Context(), from, request)
+				got += cmp.Or(string(response), "-")
 			}
 		}
 		if got[1:] != rows[p] {

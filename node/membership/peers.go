@@ -2,7 +2,6 @@ package membership
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -117,15 +116,21 @@ func (p *Peers) BootstrapBlocker() string {
 		if c.ID == p.cfg.Self.ID {
 			continue
 		}
-		if _, err := p.callLogSection(context.Background(), c.ID); err != nil {
+		_, err := sectionCall.Call(context.Background(), p.cfg.Mesh.Call, c.ID, struct{}{})
+		if !peercall.Responded(err) {
 			return fmt.Sprintf("%s does not answer on its cascade port: start it, open that port to UDP, or remove it from log.control", c.ID)
 		}
 	}
 	return blocker() // a newer record may have arrived
 }
 
-// ServeSection serves peercall.LogSection.
-func (p *Peers) ServeSection(context.Context, []byte) []byte { return []byte(p.section) }
+// sectionCall returns a node's `log` section. It has no result until that node's log is open.
+var sectionCall = peercall.Method[struct{}, []byte]{Protocol: peercall.LogSection, Timeout: callMax, ResponseMax: sectionMax}
+
+// Calls returns the handler of other nodes' requests for the `log` section.
+func (p *Peers) Calls() peercall.Table {
+	return sectionCall.Serve(func(context.Context, struct{}) ([]byte, error) { return []byte(p.section), nil })
+}
 
 // withoutEdgeClaims discards, in place, what other edges claim about the control log and the recognizer.
 func (p *Peers) withoutEdgeClaims(members []rotunda.Member) []rotunda.Member {
@@ -206,17 +211,6 @@ func (p *Peers) fetchSection(ctx context.Context, nodes []rotunda.NodeID) string
 	if slices.Contains(nodes, p.cfg.Self.ID) {
 		return p.section
 	}
-	section, err := p.callLogSection(ctx, nodes[rand.N(len(nodes))])
-	if err != nil || len(section) > sectionMax {
-		return ""
-	}
+	section, _ := sectionCall.Call(ctx, p.cfg.Mesh.Call, nodes[rand.N(len(nodes))], struct{}{}) // the next check tries again
 	return string(section)
-}
-
-// callLogSection requests a node's `log` section. The response is empty until that node's log is open.
-func (p *Peers) callLogSection(ctx context.Context, node rotunda.NodeID) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, callMax)
-	defer cancel()
-	request, _ := json.Marshal(peercall.LogSection) // two integers
-	return p.cfg.Mesh.Fetch(ctx, node, request)
 }

@@ -2,7 +2,6 @@ package webserver
 
 import (
 	"context"
-	"encoding/json"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -22,37 +21,30 @@ const (
 	assetBurst   = 100
 )
 
-// assetRequest asks a peer for a file of its web bundle. The response is the file, or empty.
+var assetCall = peercall.Method[assetRequest, []byte]{Protocol: peercall.WebAsset}
+
+// assetRequest asks a peer for a file of its web bundle. The response is the file, or empty if the bundle has none of that name.
 type assetRequest struct {
-	peercall.Protocol
 	Name string `json:"name"`
 }
 
-// ServeAsset answers the peer call peercall.WebAsset.
-func ServeAsset(_ context.Context, request []byte) []byte {
-	var r assetRequest
-	if json.Unmarshal(request, &r) != nil {
-		return nil
-	}
-	return webapp.Asset(r.Name)
+// Calls returns the handler of other nodes' requests for assets.
+func Calls() peercall.Table {
+	return assetCall.Serve(func(_ context.Context, r assetRequest) ([]byte, error) { return webapp.Asset(r.Name), nil })
 }
 
 // fetchAsset asks one peer of each other version for a file of its web bundle.
 func (s *server) fetchAsset(ctx context.Context, limit *rate.Limiter, name string) []byte {
 	ctx, cancel := context.WithTimeout(ctx, assetTimeout)
 	defer cancel()
-	request, err := json.Marshal(assetRequest{peercall.WebAsset, name})
-	if err != nil {
-		panic(err) // strings and numbers always marshal
-	}
 	members, asked := s.Mesh.Cores(), map[string]bool{s.Version: true}
 	for _, i := range rand.Perm(len(members)) {
 		if m := members[i]; m.State.Up() && !asked[m.Version] && limit.Allow() {
-			body, err := s.Mesh.Fetch(ctx, m.ID, request)
+			body, err := assetCall.Call(ctx, s.Mesh.Call, m.ID, assetRequest{name})
 			if len(body) > 0 {
 				return body
 			}
-			asked[m.Version] = err == nil
+			asked[m.Version] = peercall.Responded(err)
 		}
 	}
 	return nil

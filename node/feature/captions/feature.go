@@ -17,7 +17,6 @@ import (
 	"rotunda/control/budget"
 	"rotunda/control/caption"
 	"rotunda/internal/dependency"
-	"rotunda/internal/peercall"
 	"rotunda/node/config"
 	"rotunda/node/env"
 	"rotunda/node/feature"
@@ -62,7 +61,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	sv := &service{host: h, recognizer: recognizer, rooms: map[rotunda.RoomID]*roomCaptions{}}
 	h.Rooms.Observe(sv.observe)
 	h.Peers.SetRecognizer(recognizer.scope())
-	return feature.Feature{API: sv.extension(), Calls: peercall.Table{peercall.Captions: peercall.JSON(sv.serve)}, Provides: sv}, nil
+	return feature.Feature{API: sv.extension(), Calls: captionCall.Serve(sv.serve), Provides: sv}, nil
 }
 
 func (sv *service) extension() api.Extension {

@@ -3,7 +3,6 @@ package captions
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -20,15 +19,15 @@ import (
 const (
 	// captionPostTimeout is how long a node tries to reach the room's home. It covers a takeover by the standby.
 	captionPostTimeout = 5 * time.Second
-	// captionCallTimeout limits one peer call, which takes three round trips.
-	captionCallTimeout = 2 * time.Second
 	// captionRetry is the first delay between attempts. It doubles up to captionHeartbeat.
 	captionRetry = 10 * time.Millisecond
 )
 
-// captionRequest is a request of the protocol peercall.Captions. It posts lines or, if it has none, reads the history.
+// The timeout of captionCall allows for three round trips.
+var captionCall = peercall.Method[captionRequest, captionResponse]{Protocol: peercall.Captions, Timeout: 2 * time.Second}
+
+// captionRequest posts lines or, if it has none, reads the history.
 type captionRequest struct {
-	peercall.Protocol
 	Room  rotunda.RoomID  `json:"room"`
 	Posts []caption.Post  `json:"posts,omitempty"`
 	URL   caption.URLPost `json:"url,omitzero"`    // with Posts: their origin; without: read only this URL's last number
@@ -163,18 +162,12 @@ func (c *roomCaptions) callHome(ctx context.Context, q captionRequest) (captionR
 }
 
 // call sends a request to a node, which may be this one. It returns the zero response if the call fails.
-func (c *roomCaptions) call(ctx context.Context, node rotunda.NodeID, q captionRequest) (response captionResponse) {
+func (c *roomCaptions) call(ctx context.Context, node rotunda.NodeID, q captionRequest) captionResponse {
 	if node == c.host.Config.ID {
 		return c.serve(q)
 	}
-	ctx, cancel := context.WithTimeout(ctx, captionCallTimeout)
-	defer cancel()
-	q.Protocol, q.Room = peercall.Captions, c.room.ID()
-	request, _ := json.Marshal(q) // strings and numbers always encode
-	b, err := c.host.Mesh.Fetch(ctx, node, request)
-	if err != nil || json.Unmarshal(b, &response) != nil {
-		return captionResponse{}
-	}
+	q.Room = c.room.ID()
+	response, _ := captionCall.Call(ctx, c.host.Mesh.Call, node, q)
 	return response
 }
 

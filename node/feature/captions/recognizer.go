@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"math"
 	"sync"
@@ -18,7 +17,6 @@ import (
 	"rotunda/control/room"
 	"rotunda/internal/dependency"
 	"rotunda/internal/network"
-	"rotunda/internal/peercall"
 	"rotunda/internal/wait"
 	"rotunda/node/config"
 	"rotunda/node/media/audiosocket"
@@ -95,18 +93,13 @@ func (sv *service) recognizerProblem(ctx context.Context, s *room.State) string 
 		return ""
 	}
 	// The request reads the history after its end, so the response has no lines.
-	q := captionRequest{Protocol: peercall.Captions, Room: s.ID, After: math.MaxUint64}
-	request, _ := json.Marshal(q) // strings and numbers always encode
-	var b []byte
+	q := captionRequest{Room: s.ID, After: math.MaxUint64}
+	var response captionResponse // an error is ignored, because the settings are useful without the problem
 	if s.Home == sv.host.Config.ID {
-		b = peercall.JSON(sv.serve)(ctx, request)
+		response, _ = sv.serve(ctx, q)
 	} else {
-		ctx, cancel := context.WithTimeout(ctx, captionCallTimeout)
-		defer cancel()
-		b, _ = sv.host.Mesh.Fetch(ctx, s.Home, request) // the settings are useful without the problem
+		response, _ = captionCall.Call(ctx, sv.host.Mesh.Call, s.Home, q)
 	}
-	var response captionResponse
-	_ = json.Unmarshal(b, &response) // likewise
 	return response.Problem
 }
 

@@ -18,7 +18,6 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/report"
 	"rotunda/internal/jobstatus"
-	"rotunda/internal/peercall"
 	"rotunda/internal/wait"
 	"rotunda/node/feature"
 )
@@ -71,7 +70,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 		Err: errUnreachable, Status: http.StatusServiceUnavailable, Type: "evidence-unavailable", Title: "A node that may have the evidence is unreachable",
 	}}
 	return feature.Feature{
-		API: api.Extension{Routes: routes, Problems: problems}, Calls: peercall.Table{peercall.Evidence: s.servePeer}, Health: s.health, Run: s.run,
+		API: api.Extension{Routes: routes, Problems: problems}, Calls: evidenceCall.Serve(s.answer), Health: s.health, Run: s.run,
 	}, nil
 }
 

@@ -2,9 +2,8 @@ package evidence
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"rotunda"
@@ -14,9 +13,12 @@ import (
 // peerTimeout is how long a node has to respond.
 const peerTimeout = 3 * time.Second
 
-// query is a request of the peer call peercall.Evidence. Without Keep and Clip, it asks for a report's record.
+var evidenceCall = peercall.Method[query, response]{Protocol: peercall.Evidence}
+
+var errNotStored = errors.New("this node does not have the evidence")
+
+// query is a request about a report's evidence. Without Keep and Clip, it asks for a report's record.
 type query struct {
-	peercall.Protocol
 	Room   rotunda.RoomID `json:"room,omitempty"` // peercall admits only callers in the room's regions
 	Report string         `json:"report"`
 	Keep   *order         `json:"keep,omitempty"`
@@ -25,7 +27,7 @@ type query struct {
 	Answered bool `json:"answered,omitempty"` // the report is closed, so its user's erasure applies
 }
 
-// response is the response to a query. A node that has nothing, or is of an earlier release, sends none.
+// response is the response to a query.
 type response struct {
 	Record   record `json:"record"`
 	Snapshot []byte `json:"snapshot,omitempty"`
@@ -33,41 +35,32 @@ type response struct {
 	Ogg      []byte `json:"ogg,omitempty"`
 }
 
-func (s *service) servePeer(ctx context.Context, request []byte) []byte {
-	var q query
-	if json.Unmarshal(request, &q) != nil {
-		return nil
-	}
-	r, ok := s.answer(ctx, q)
-	if !ok {
-		return nil
-	}
-	data, _ := json.Marshal(r) // strings, bytes and valid times always encode
-	return data
-}
-
-func (s *service) answer(ctx context.Context, q query) (out response, ok bool) {
+func (s *service) answer(ctx context.Context, q query) (out response, err error) {
 	if q.Keep != nil {
-		err := s.capture(ctx, q)
+		err = s.capture(ctx, q)
 		if err != nil {
 			s.host.Logger.Warn("cannot store the evidence of a report", "report", q.Report, "error", err)
 		}
-		return out, err == nil
+		return out, err
 	}
 	r, ok := s.store.get(q.Report)
 	if !ok || r.Room != q.Room {
-		return out, false
+		return out, errNotStored
 	}
-	if r = s.withErasure(r).unexpired(s.host.Expiry.Now()); q.Answered {
+	r = s.withErasure(r).unexpired(s.host.Expiry.Now())
+	if q.Answered {
 		r = r.erased()
 	}
 	if q.Clip == "" {
-		return response{Record: r, Snapshot: s.store.read(r.Snapshot), Avatar: s.store.read(r.Avatar)}, true
+		return response{Record: r, Snapshot: s.store.read(r.Snapshot), Avatar: s.store.read(r.Avatar)}, nil
 	}
 	if slices.ContainsFunc(r.Clips, func(c clip) bool { return c.Blob == q.Clip }) {
 		out.Ogg = s.store.read(q.Clip)
 	}
-	return out, out.Ogg != nil
+	if out.Ogg == nil {
+		return out, errNotStored
+	}
+	return out, nil
 }
 
 // cores returns the core nodes in a room's regions that are running, and whether another one is missing.
@@ -84,28 +77,21 @@ func (s *service) cores(fence rotunda.Fence) (up []rotunda.NodeID, missing bool)
 	return up, missing
 }
 
-// ask sends a query to nodes. It returns the responses that are not empty, and whether a node could not be reached.
+// ask sends a query to nodes. It returns the successful responses, and whether a node could not be reached.
 func (s *service) ask(ctx context.Context, nodes []rotunda.NodeID, q query) (responses []response, missing bool) {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	q.Protocol = peercall.Evidence
-	request, _ := json.Marshal(q) // strings and numbers always encode
-	results, errs := make([][]byte, len(nodes)), make([]error, len(nodes))
-	var calls sync.WaitGroup
-	for i, id := range nodes {
-		calls.Go(func() {
-			if id == s.host.Config.ID {
-				results[i] = s.servePeer(ctx, request)
-			} else {
-				results[i], errs[i] = s.host.Mesh.Fetch(ctx, id, request)
-			}
-		})
-	}
-	calls.Wait()
-	for i, data := range results {
-		var r response
-		if missing = missing || errs[i] != nil; json.Unmarshal(data, &r) == nil {
-			responses = append(responses, r)
+	results := peercall.Each(nodes, len(nodes), func(id rotunda.NodeID) (response, error) {
+		if id == s.host.Config.ID {
+			return s.answer(ctx, q)
+		}
+		return evidenceCall.Call(ctx, s.host.Mesh.Call, id, q)
+	})
+	for _, r := range results {
+		if r.Err == nil {
+			responses = append(responses, r.Value)
+		} else if r.Node != s.host.Config.ID && !peercall.Responded(r.Err) {
+			missing = true
 		}
 	}
 	return responses, missing

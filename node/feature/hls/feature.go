@@ -25,7 +25,6 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/internal/hlswire"
-	"rotunda/internal/peercall"
 	"rotunda/internal/problem"
 	"rotunda/node/config"
 	"rotunda/node/feature"
@@ -70,7 +69,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	h.Rooms.Observe(sv.observe)
 	h.Problems.RegisterOne(problem.Capacity, sv.limitProblem)
 	return feature.Feature{
-		API: api.Extension{Routes: sv.routes}, Calls: peercall.Table{peercall.HLSSegment: peercall.JSON(sv.serveCall)},
+		API: api.Extension{Routes: sv.routes}, Calls: segmentCall.Serve(sv.serveCall),
 		Reload: sv.reload, Run: run, Provides: sv,
 	}, nil
 }

@@ -2,7 +2,6 @@ package hls
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,7 +9,6 @@ import (
 
 	"rotunda"
 	"rotunda/internal/hlswire"
-	"rotunda/internal/peercall"
 	"rotunda/internal/wait"
 	"rotunda/node/feature/hls/stream"
 )
@@ -18,7 +16,7 @@ import (
 const (
 	// holdMax is how long a request waits for a future segment. Caches would repeat a 404 after the segment exists.
 	holdMax = 3 * time.Second
-	// A call may take callTimeout plus callTrips round trips, because it opens a connection. Clients have buffered more than that.
+	// A call may take callTimeout plus callTrips round trips, because it may open a connection. Clients have buffered more than that.
 	callTimeout, callTrips = 500 * time.Millisecond, 4
 	// failedFor is how long a writer is skipped after a failed call. If no other writer may replace it, it is called again after retryAfter.
 	failedFor, retryAfter = 4 * time.Second, 100 * time.Millisecond
@@ -117,7 +115,7 @@ func (m *mirror) load(number int64, skipFor time.Duration) answer {
 
 // call updates the mirror. The caller holds m.mu.
 func (m *mirror) call(number int64) error {
-	r, err := m.send(call{Protocol: peercall.HLSSegment, Room: m.room, Number: number, Reporters: m.reportersOf(m.room)})
+	r, err := m.send(call{Room: m.room, Number: number, Reporters: m.reportersOf(m.room)})
 	if err != nil {
 		return err
 	}
@@ -137,18 +135,13 @@ func (m *mirror) call(number int64) error {
 }
 
 // send does not use a request's context, because other requests may be waiting for the call.
-func (m *mirror) send(c call) (r reply, err error) {
+func (m *mirror) send(c call) (reply, error) {
 	ctx, cancel := context.WithTimeout(m.life, callTimeout+callTrips*m.roundTrip(m.node))
 	defer cancel()
 	if m.node == m.host.Config.ID {
 		return m.serveCall(ctx, c)
 	}
-	request, _ := json.Marshal(c) // numbers and strings always marshal
-	response, err := m.host.Mesh.Fetch(ctx, m.node, request)
-	if err == nil {
-		err = json.Unmarshal(response, &r)
-	}
-	return r, err
+	return segmentCall.Call(ctx, m.host.Mesh.Call, m.node, c)
 }
 
 // roundTripMax is assumed for a node whose distance is unknown.

@@ -28,9 +28,10 @@ const (
 	overdueMax = stream.Kept * hlswire.Length
 )
 
+var segmentCall = peercall.Method[call, reply]{Protocol: peercall.HLSSegment}
+
 // call asks a node for one of its segments. It starts that node's writer, or keeps it running.
 type call struct {
-	peercall.Protocol
 	Room   rotunda.RoomID `json:"room"`
 	Number int64          `json:"number"`
 	// Reporters is the number of listeners who report to the caller, including those whom it does not count.

@@ -3,13 +3,10 @@ package operator
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"rotunda"
 	"rotunda/cascade"
@@ -37,7 +34,9 @@ const (
 	lossPacketsMin = 50
 )
 
-// peerReport is the response to the peer call peercall.Report.
+var reportCall = peercall.Method[struct{}, peerReport]{Protocol: peercall.Report, Timeout: reportTimeout, ResponseMax: reportBytesMax}
+
+// peerReport is the response to reportCall.
 type peerReport struct {
 	overview.NodeReport
 	Restricted []overview.RestrictedRoom `json:"restricted,omitempty"` // the restricted live rooms whose home is the node
@@ -101,54 +100,52 @@ func (all *collected) stale(now time.Time) bool {
 
 func (c *collector) fill(ctx context.Context, into *collected) {
 	defer close(into.done)
-	members := slices.DeleteFunc(c.host.Members.List(), func(m rotunda.Member) bool { return !m.State.Up() })
-	answers, reports := make([]overview.Answer, len(members)), make([]peerReport, len(members))
-	var calls errgroup.Group
-	calls.SetLimit(reportCallsMax)
+	var nodes []rotunda.NodeID
+	for _, m := range c.host.Members.List() {
+		if m.State.Up() {
+			nodes = append(nodes, m.ID)
+		}
+	}
 	var log sync.WaitGroup
 	log.Go(func() {
 		for _, m := range c.host.Node.LogMembers(ctx) {
 			into.log = append(into.log, overview.LogMember(m))
 		}
 	})
-	for i, m := range members {
-		calls.Go(func() error { reports[i], answers[i] = c.askReport(ctx, m.ID); return nil })
-	}
-	_ = calls.Wait() // the calls return no errors
-	into.answers, into.reports = map[rotunda.NodeID]overview.Answer{}, map[rotunda.NodeID]peerReport{}
-	for i, m := range members {
-		into.answers[m.ID], into.reports[m.ID] = answers[i], reports[i]
+	into.answers = map[rotunda.NodeID]overview.Answer{}
+	into.reports = map[rotunda.NodeID]peerReport{}
+	for _, r := range peercall.Each(nodes, reportCallsMax, func(id rotunda.NodeID) (peerReport, error) { return c.askReport(ctx, id) }) {
+		into.reports[r.Node] = r.Value
+		switch {
+		case r.Err == nil:
+			into.answers[r.Node] = overview.Answered
+		case peercall.Responded(r.Err):
+			into.answers[r.Node] = overview.Unsupported
+		default:
+			into.answers[r.Node] = overview.Unreachable
+		}
 	}
 	close(into.reported)
 	log.Wait()
 	into.at = time.Now()
 }
 
-func (c *collector) askReport(ctx context.Context, id rotunda.NodeID) (peerReport, overview.Answer) {
+func (c *collector) askReport(ctx context.Context, id rotunda.NodeID) (peerReport, error) {
 	if id == c.host.Config.ID {
-		return c.ownReport(), overview.Answered
+		return c.ownReport(), nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
-	defer cancel()
-	request, _ := json.Marshal(peercall.Report) // numbers always encode
-	response, err := c.host.Mesh.Fetch(ctx, id, request)
+	r, err := reportCall.Call(ctx, c.host.Mesh.Call, id, struct{}{})
 	if err != nil {
-		return peerReport{}, overview.Unreachable
-	}
-	var r peerReport
-	if len(response) > reportBytesMax || json.Unmarshal(response, &r) != nil {
-		return peerReport{}, overview.Unsupported
+		return r, err
 	}
 	r.Problems, r.Ended = peerProblems(r.NodeReport), peerEnded(r.Ended)
 	r.Joins.Attempted = max(0, r.Joins.Attempted)
 	r.Joins.Failed = min(max(0, r.Joins.Failed), r.Joins.Attempted)
-	return r, overview.Answered
+	return r, nil
 }
 
-// serveReport answers the peer call peercall.Report.
-func (c *collector) serveReport(context.Context, []byte) []byte {
-	response, _ := json.Marshal(c.ownReport()) // after an error, the empty response means "unsupported"
-	return response
+func (c *collector) serveReport(context.Context, struct{}) (peerReport, error) {
+	return c.ownReport(), nil
 }
 
 func (c *collector) ownReport() peerReport {

@@ -12,7 +12,6 @@ import (
 	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/internal/dependency"
-	"rotunda/internal/peercall"
 	"rotunda/internal/problem"
 	"rotunda/node/feature"
 	"rotunda/node/media/httpstream"
@@ -46,7 +45,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 		s, err := h.Rooms.Listen(ctx, id, rooms.StreamOptions{}, q)
 		return func(w http.ResponseWriter, r *http.Request) { s.Serve(r.Context(), w, httpstream.KindOf(r)) }, err
 	}
-	calls := peercall.Table{peercall.Report: a.collector.serveReport}
+	calls := reportCall.Serve(a.collector.serveReport)
 	if h.Edge { // it only reports to the consoles of core nodes
 		return feature.Feature{API: api.Extension{Routes: a.extension().Routes, Remote: true}, Calls: calls, Run: joins.run}, nil
 	}

@@ -15,7 +15,6 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
-	"rotunda/internal/peercall"
 	"rotunda/node/config"
 	"rotunda/node/feature"
 	"rotunda/node/feature/playback/quality"
@@ -67,7 +66,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	s := newService(h, h.Rooms)
 	f := feature.Feature{
 		API:    s.extension(),
-		Calls:  peercall.Table{peercall.Playback: peercall.JSON(func(_ context.Context, q query) (response, error) { return s.answer(q), nil })},
+		Calls:  playbackCall.Serve(func(_ context.Context, q query) (response, error) { return s.answer(q), nil }),
 		Reload: s.reload, Run: s.run, Provides: feature.Listening(s),
 	}
 	if !h.Edge {

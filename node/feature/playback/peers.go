@@ -2,12 +2,8 @@ package playback
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
-	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"rotunda"
 	"rotunda/internal/peercall"
@@ -22,9 +18,10 @@ const (
 	responseBytesMax = 16 << 10
 )
 
-// query is a request of the peer call peercall.Playback. Rooms and users are named by their digests, so that an edge learns no new IDs.
+var playbackCall = peercall.Method[query, response]{Protocol: peercall.Playback, Timeout: peerTimeout, ResponseMax: responseBytesMax}
+
+// query is the request of playbackCall. Rooms and users are named by their digests, so that an edge learns no new IDs.
 type query struct {
-	peercall.Protocol
 	Code       string  `json:"code,omitempty"`       // return the session with this code
 	TotalOf    string  `json:"totalOf,omitempty"`    // return this room's listening time
 	TimelineOf string  `json:"timelineOf,omitempty"` // return this room's recent measurements
@@ -66,44 +63,28 @@ func (s *service) answer(q query) (r response) {
 
 // ask sends a query to the running nodes that match. It returns the responses, and the nodes that could not be reached.
 func (s *service) ask(ctx context.Context, q query, matches func(rotunda.Member) bool) (responses map[rotunda.NodeID]response, silent []rotunda.NodeID) {
-	q.Protocol, responses = peercall.Playback, map[rotunda.NodeID]response{}
-	request, _ := json.Marshal(q) // strings and times always encode
-	var mu sync.Mutex
-	var calls errgroup.Group
-	calls.SetLimit(peerCallsMax)
+	var nodes []rotunda.NodeID
 	for _, m := range s.host.Members.List() {
-		if !m.State.Up() || !matches(m) {
-			continue
+		if m.State.Up() && matches(m) {
+			nodes = append(nodes, m.ID)
 		}
-		calls.Go(func() error {
-			r, err := s.call(ctx, m.ID, q, request)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				silent = append(silent, m.ID)
-			} else {
-				responses[m.ID] = r
-			}
-			return nil
-		})
 	}
-	_ = calls.Wait() // the calls return no errors
+	results := peercall.Each(nodes, peerCallsMax, func(id rotunda.NodeID) (response, error) {
+		if id == s.host.Config.ID {
+			return s.answer(q), nil
+		}
+		return playbackCall.Call(ctx, s.host.Mesh.Call, id, q)
+	})
+	responses = map[rotunda.NodeID]response{}
+	for _, r := range results {
+		if peercall.Responded(r.Err) { // a node that is starting has no sessions
+			responses[r.Node] = r.Value
+		} else {
+			silent = append(silent, r.Node)
+		}
+	}
 	slices.Sort(silent)
 	return responses, silent
-}
-
-// call sends a query to one node. A node of an earlier release has nothing to return.
-func (s *service) call(ctx context.Context, id rotunda.NodeID, q query, request []byte) (r response, err error) {
-	if id == s.host.Config.ID {
-		return s.answer(q), nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-	defer cancel()
-	b, err := s.host.Mesh.Fetch(ctx, id, request)
-	if err != nil || len(b) > responseBytesMax || json.Unmarshal(b, &r) != nil {
-		return response{}, err
-	}
-	return r, nil
 }
 
 func everyNode(rotunda.Member) bool { return true }

@@ -17,7 +17,6 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/internal/dependency"
-	"rotunda/internal/peercall"
 	"rotunda/metrics"
 	"rotunda/node/audio/opus"
 	"rotunda/node/bucket"
@@ -83,7 +82,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	return feature.Feature{
 		API:    a.extension(),
 		Admin:  []admin.Handler{admin.Recordings.Handle(copies.list)},
-		Calls:  peercall.Table{peercall.Recordings: st.Serve},
+		Calls:  st.Calls(),
 		BackUp: copies.backUp,
 		Prune:  maintain(h, a.plays),
 		Run: func(ctx context.Context) error {
@@ -199,7 +198,7 @@ func callHolder(ctx context.Context, mesh *cascade.Mesh, node rotunda.NodeID, re
 	}
 	ctx, cancel := context.WithTimeout(ctx, holderTimeout)
 	defer cancel()
-	return mesh.Fetch(ctx, node, request)
+	return mesh.Call(ctx, node, request)
 }
 
 func exportStats(m *metrics.Set, bytes int64, stats store.Stats) {

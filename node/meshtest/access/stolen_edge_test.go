@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -208,10 +209,10 @@ func TestStolenEdge(t *testing.T) {
 // tryPeerCalls checks that an edge gets only the state of a public room.
 func (th *thief) tryPeerCalls(id rotunda.RoomID) {
 	for _, p := range peercall.Protocols() {
-		answer, err := th.mesh.Fetch(th.t.Context(), th.core.ID, fmt.Appendf(nil, `{"v":%d,"recording":%d,"room":%q}`, p.Version, p.Recording, id))
-		noError(th.t, err)
-		if want := p == peercall.RoomState && !id.Confidential(); len(answer) > 0 != want {
-			th.t.Errorf("the call %+v about %s returned %.100q", p, id, answer)
+		answer, err := th.mesh.Call(th.t.Context(), th.core.ID, fmt.Appendf(nil, `{"v":%d,"recording":%d,"room":%q}`, p.Version, p.Recording, id))
+		want := p == peercall.RoomState && !id.Confidential()
+		if len(answer) > 0 != want || errors.Is(err, peercall.ErrNoResult) == want {
+			th.t.Errorf("the call %+v about %s returned %.100q, %v", p, id, answer, err)
 		}
 	}
 }

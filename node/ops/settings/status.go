@@ -2,7 +2,6 @@ package settings
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -168,27 +167,24 @@ func (s *Service) prepareRestart() error {
 	return s.cfg.Dir.forgetFailure() // the operator may have removed the cause
 }
 
-// ServeOrder answers the peer call peercall.Settings.
-func (s *Service) ServeOrder(_ context.Context, o Order) (Status, error) { return s.follow(o), nil }
+var orderCall = peercall.Method[Order, Status]{Protocol: peercall.Settings, Timeout: logTimeout}
+
+// Calls returns the handler of other nodes' orders.
+func (s *Service) Calls() peercall.Table {
+	return orderCall.Serve(func(_ context.Context, o Order) (Status, error) { return s.follow(o), nil })
+}
 
 // Order sends an order to a node, which may be this one.
 func (s *Service) Order(ctx context.Context, id rotunda.NodeID, o Order) (Status, error) {
 	if id == s.id {
 		return s.follow(o), nil
 	}
-	request, err := json.Marshal(struct {
-		peercall.Protocol
-		Order
-	}{peercall.Settings, o})
+	status, err := orderCall.Call(ctx, s.cfg.Mesh.Call, id, o)
 	if err != nil {
-		return Status{}, err
+		status.Mode = Older
 	}
-	ctx, cancel := context.WithTimeout(ctx, logTimeout)
-	defer cancel()
-	response, err := s.cfg.Mesh.Fetch(ctx, id, request)
-	status := Status{Mode: Older}
-	if err == nil && len(response) > 0 {
-		err = json.Unmarshal(response, &status)
+	if peercall.Responded(err) {
+		return status, nil
 	}
 	return status, err
 }

@@ -20,6 +20,7 @@ import (
 	"rotunda/cascade"
 	"rotunda/internal/dependency"
 	"rotunda/internal/network"
+	"rotunda/internal/peercall"
 	"rotunda/internal/textfile"
 	"rotunda/metrics"
 	"rotunda/node/config"
@@ -126,7 +127,7 @@ func (s *Store) openACME(n network.Network, board *dependency.Board) (*acme.Mana
 	c.Mesh = acme.Mesh{
 		Self: s.cfg.ID, Peers: s.acmePeers,
 		Call: func(ctx context.Context, peer rotunda.NodeID, request []byte) ([]byte, error) {
-			return s.mesh.Fetch(ctx, peer, request) // Attach sets s.mesh later
+			return s.mesh.Call(ctx, peer, request) // Attach sets s.mesh later
 		},
 	}
 	c.OnStatus = func(_ time.Time, missing int) { s.metrics.CertMissing.Set(float64(missing)) }
@@ -200,10 +201,8 @@ func (s *Store) RunACME(ctx context.Context) error {
 	return s.acme.Run(ctx)
 }
 
-// ServeACME answers the peer call peercall.WebCertificate.
-func (s *Store) ServeACME(ctx context.Context, request []byte) []byte {
-	return s.acme.Serve(ctx, request)
-}
+// Calls returns the handler of other nodes' calls about shared ACME certificates.
+func (s *Store) Calls() peercall.Table { return s.acme.Calls() }
 
 // Poll reloads http.cert and the tls files if they have changed. While the files are invalid, for example because a
 // certificate was written before its key, the previous ones stay in use.

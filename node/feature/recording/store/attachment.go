@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -215,8 +214,8 @@ func (a *attachments) askAll(ctx context.Context, id rotunda.RoomID, nodes []rot
 	var requests sync.WaitGroup
 	for i, node := range nodes {
 		requests.Go(func() {
-			var done bool
-			if err := a.surveyor.callJSON(ctx, node, request{Room: id, Attachment: &q}, &done); err != nil || !done {
+			done, err := a.surveyor.call[bool](ctx, node, request{Room: id, Attachment: &q})
+			if !done {
 				errs[i] = errors.Join(fmt.Errorf("node %s did not store the attachment", node), err)
 			}
 		})
@@ -254,7 +253,7 @@ func (sv *surveyor) loadAttachment(ctx context.Context, id rotunda.RoomID, versi
 		case node == bucketHolder:
 			data, err = sv.cfg.Bucket.Get(ctx, attachmentKey(id, version))
 		default:
-			data, err = sv.call(ctx, node, request{Room: id, Attachment: &attachmentRequest{Version: version}})
+			data, err = sv.call[[]byte](ctx, node, request{Room: id, Attachment: &attachmentRequest{Version: version}})
 		}
 	}
 	if err != nil || len(data) == 0 {
@@ -278,13 +277,14 @@ func (sv *surveyor) copyAttachment(ctx context.Context, id rotunda.RoomID, v *vi
 }
 
 // serve answers another node's request.
-func (a *attachments) serve(ctx context.Context, id rotunda.RoomID, q attachmentRequest) []byte {
+func (a *attachments) serve(ctx context.Context, id rotunda.RoomID, q attachmentRequest) (any, error) {
 	if q.From == "" && !q.Commit {
-		if data, ok := a.offered.Load(attachmentKey(id, q.Version)); ok {
-			return data.([]byte)
+		data, offered := a.offered.Load(attachmentKey(id, q.Version))
+		if offered {
+			return data, nil
 		}
-		data, _ := a.disk.readAttachment(id, q.Version) // an empty response means that this node lacks it
-		return data
+		stored, err := a.disk.readAttachment(id, q.Version)
+		return stored, ignoreError(fs.ErrNotExist, err) // an empty response means that this node lacks it
 	}
 	room, err := a.keptRoom(ctx, id)
 	var data []byte
@@ -293,15 +293,15 @@ func (a *attachments) serve(ctx context.Context, id rotunda.RoomID, q attachment
 	case q.Commit:
 		err = a.commit(id, room, q.Version)
 	default:
-		if data, err = a.surveyor.loadAttachment(ctx, id, q.Version, []rotunda.NodeID{q.From}); err == nil {
+		data, err = a.surveyor.loadAttachment(ctx, id, q.Version, []rotunda.NodeID{q.From})
+		if err == nil {
 			err = a.disk.storeAttachment(id, q.Version, data)
 		}
 	}
 	if err != nil {
 		a.cfg.Logger.Warn("cannot store a recording's transcript", "room", id, "error", err)
 	}
-	response, _ := json.Marshal(err == nil) // a bool always encodes
-	return response
+	return true, err
 }
 
 // uploadAttachment uploads the committed version if the bucket may lack it.

@@ -141,7 +141,9 @@ func (s *Store) Backfill(ctx context.Context, state *room.State, ssrc rotunda.SS
 			responses[i] = s.recorders.backfill(state.ID, q)
 		} else if node != "" {
 			// After an error, the response says that the node does not record.
-			calls.Go(func() { _ = s.surveyor.callJSON(ctx, node, request{Room: state.ID, Backfill: &q}, &responses[i]) })
+			calls.Go(func() {
+				responses[i], _ = s.surveyor.call[BackfillResponse](ctx, node, request{Room: state.ID, Backfill: &q})
+			})
 		}
 	}
 	calls.Wait()

@@ -136,8 +136,8 @@ func TestOneUserOnTheFloorAndInTwoChannels(t *testing.T) {
 	if c.fetch("b").etag != plain.fetch("a").etag {
 		t.Error("the channels changed the floor's file")
 	}
-	var old struct{ Pieces []segmentInfo }
-	must(t, c.stores["b"].surveyor.callJSON(t.Context(), "a", request{Room: testRoom, After: &segmentInfo{}}, &old))
+	old, err := c.stores["b"].surveyor.call[struct{ Pieces []segmentInfo }](t.Context(), "a", request{Room: testRoom, After: &segmentInfo{}})
+	must(t, err)
 	if len(old.Pieces) != 2 {
 		t.Errorf("the field \"pieces\" has %v, want only the floor's two segments", old.Pieces)
 	}

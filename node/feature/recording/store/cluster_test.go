@@ -27,6 +27,7 @@ import (
 	"rotunda"
 	"rotunda/control/atomicfile"
 	"rotunda/internal/network"
+	"rotunda/internal/peercall"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/bucket"
@@ -96,8 +97,7 @@ func (c *cluster) start(id rotunda.NodeID) *Store {
 			if c.partitioned[node] || c.partitioned[id] || c.stores[node] == nil {
 				return nil, errors.New("unreachable")
 			}
-			response := c.stores[node].Serve(ctx, request)
-			return response, nil
+			return c.stores[node].Calls()[peercall.Recordings](ctx, request)
 		},
 		RestoreWithdrawal: func(_ context.Context, _ rotunda.RoomID, ssrc rotunda.SSRC, _ time.Time) { c.withdraw(ssrc) },
 		Replacement:       func(rotunda.RoomID, Room) rotunda.NodeID { return "" },

@@ -77,7 +77,7 @@ func (s *Store) announceFull(ctx context.Context) {
 		sent = now
 		s.full.add(s.cfg.Node, now)
 		for _, node := range s.cfg.Peers("", Room{}) {
-			calls.Go(func() { _, _ = s.surveyor.call(ctx, node, request{Full: s.cfg.Node}) }) // the next notice replaces a lost one
+			calls.Go(func() { _, _ = s.surveyor.call[[]byte](ctx, node, request{Full: s.cfg.Node}) }) // the next notice replaces a lost one
 		}
 	})
 }

@@ -40,12 +40,11 @@ func (d *disk) inventory() Inventory {
 }
 
 // Inventory returns what a node holds on its disk.
-func (s *Store) Inventory(ctx context.Context, node rotunda.NodeID) (all Inventory, err error) {
+func (s *Store) Inventory(ctx context.Context, node rotunda.NodeID) (Inventory, error) {
 	if node == s.cfg.Node {
 		return s.disk.inventory(), nil
 	}
-	err = s.surveyor.callJSON(ctx, node, request{Inventory: true}, &all)
-	return all, err
+	return s.surveyor.call[Inventory](ctx, node, request{Inventory: true})
 }
 
 // Locate lists the recordings on the given nodes and in the bucket, and those of the given rooms.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade"
+	"rotunda/internal/peercall"
 	"rotunda/node/feature/recording/segment"
 )
 
@@ -26,8 +26,8 @@ func TestListingOfAMonth(t *testing.T) {
 		must(t, json.Unmarshal(message, &q))
 		page, _ := want.page(*q.After)
 		response, err := json.Marshal(page)
-		if len(response) > cascade.FetchedMax {
-			t.Errorf("a page has %d bytes, want at most %d", len(response), cascade.FetchedMax)
+		if len(response) > peercall.ResponseMax {
+			t.Errorf("a page has %d bytes, want at most %d", len(response), peercall.ResponseMax)
 		}
 		return response, err
 	}}}

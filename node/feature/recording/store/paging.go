@@ -6,12 +6,12 @@ import (
 	"slices"
 
 	"rotunda"
-	"rotunda/cascade"
+	"rotunda/internal/peercall"
 )
 
 const (
 	// pageBytes limits the encoded segments in one page of a listing. The rest of a response is left for the state.
-	pageBytes = cascade.FetchedMax * 3 / 4
+	pageBytes = peercall.ResponseMax * 3 / 4
 	// entryBytesMax is the longest encoding of a segmentInfo, without the text of its label.
 	entryBytesMax = 120
 )
@@ -41,12 +41,12 @@ func (l listing) page(after segmentInfo) (listing, bool) {
 
 // listPeer fetches all pages of a peer's listing. It keeps the state of the first page, which precedes all of the segments.
 func (sv *surveyor) listPeer(ctx context.Context, node rotunda.NodeID, id rotunda.RoomID, scrub bool) (all listing, err error) {
-	err = sv.callJSON(ctx, node, request{Room: id, After: &segmentInfo{}, Scrub: scrub}, &all)
+	all, err = sv.call[listing](ctx, node, request{Room: id, After: &segmentInfo{}, Scrub: scrub})
 	for page := all; err == nil && page.More; {
 		if len(page.Segments) == 0 {
 			return listing{}, fmt.Errorf("%w: an empty page is not the last", errResponse)
 		}
-		err = sv.callJSON(ctx, node, request{Room: id, After: &page.Segments[len(page.Segments)-1]}, &page)
+		page, err = sv.call[listing](ctx, node, request{Room: id, After: &page.Segments[len(page.Segments)-1]})
 		all.Segments, all.More = append(all.Segments, page.Segments...), page.More
 	}
 	return all, err

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade"
 	"rotunda/internal/peercall"
 	"rotunda/node/feature/recording/segment"
 )
@@ -28,7 +27,6 @@ const (
 // the response contains the key, the length (4 bytes, big-endian) and the data of each segment. A length of zero means
 // that the segment cannot be read.
 type request struct {
-	Recording int            `json:"recording"` // see peercall.Recordings; added fields do not change it
 	Room      rotunda.RoomID `json:"room"`
 	Segments  []segmentInfo  `json:"pieces,omitempty"`
 	After     *segmentInfo   `json:"after,omitempty"`     // where the page begins (see listing.page)
@@ -78,22 +76,28 @@ func (l *listing) UnmarshalJSON(b []byte) error {
 
 var errResponse = errors.New("invalid response about a recording")
 
-// Serve is the handler for [peercall.Recordings], which other nodes call through [Config.Call].
-func (s *Store) Serve(ctx context.Context, message []byte) (response []byte) {
-	var q request
-	if json.Unmarshal(message, &q) != nil {
-		return nil
-	}
+// Calls returns the handler of the calls that other nodes make through [Config.Call].
+func (s *Store) Calls() peercall.Table {
+	return peercall.Method[request, any]{Protocol: peercall.Recordings}.Serve(s.serve)
+}
+
+// call sends a request to another node. R is the type of the response to that kind of request.
+func (sv *surveyor) call[R any](ctx context.Context, node rotunda.NodeID, q request) (R, error) {
+	return peercall.Method[request, R]{Protocol: peercall.Recordings}.Call(ctx, sv.cfg.Call, node, q)
+}
+
+func (s *Store) serve(ctx context.Context, q request) (any, error) {
 	switch {
 	case q.Full.Valid() == nil:
 		s.full.add(q.Full, time.Now())
 	case q.Inventory:
-		response, _ = json.Marshal(s.disk.inventory()) // numbers and strings always encode
+		return s.disk.inventory(), nil
 	case q.Room.Valid() != nil:
+		return nil, q.Room.Valid()
 	case q.Attachment != nil:
-		response = s.attachments.serve(ctx, q.Room, *q.Attachment)
+		return s.attachments.serve(ctx, q.Room, *q.Attachment)
 	case q.Backfill != nil:
-		response, _ = json.Marshal(s.recorders.backfill(q.Room, *q.Backfill))
+		return s.recorders.backfill(q.Room, *q.Backfill), nil
 	case q.Copy:
 		s.replicator.queueCopy(q.Room)
 	case q.After != nil:
@@ -101,21 +105,29 @@ func (s *Store) Serve(ctx context.Context, message []byte) (response []byte) {
 			s.disk.scrub(time.Now(), q.Room)
 		}
 		all, err := s.surveyor.listing(q.Room)
-		if page, ok := all.page(*q.After); ok && err == nil {
-			response, _ = json.Marshal(page)
+		page, ok := all.page(*q.After)
+		if err == nil && !ok {
+			err = errors.New("the segment before the page has been deleted")
 		}
+		return page, err
 	default:
-		for _, p := range q.Segments[:min(len(q.Segments), batchMax)] {
-			key, sealed, err := s.surveyor.load(ctx, q.Room, p)
-			if err != nil {
-				sealed = nil
-			}
-			if len(response)+len(key)+4+len(sealed) > cascade.FetchedMax {
-				break
-			}
-			response = binary.BigEndian.AppendUint32(append(response, key[:]...), uint32(len(sealed)))
-			response = append(response, sealed...)
+		return s.encodeSegments(ctx, q.Room, q.Segments), nil
+	}
+	return []byte{}, nil
+}
+
+// encodeSegments returns as many of the segments as fit in one response.
+func (s *Store) encodeSegments(ctx context.Context, id rotunda.RoomID, segments []segmentInfo) (response []byte) {
+	for _, p := range segments[:min(len(segments), batchMax)] {
+		key, sealed, err := s.surveyor.load(ctx, id, p)
+		if err != nil {
+			sealed = nil
 		}
+		if len(response)+len(key)+4+len(sealed) > peercall.ResponseMax {
+			break
+		}
+		response = binary.BigEndian.AppendUint32(append(response, key[:]...), uint32(len(sealed)))
+		response = append(response, sealed...)
 	}
 	return response
 }
@@ -141,27 +153,6 @@ func (sv *surveyor) listing(id rotunda.RoomID) (listing, error) {
 	return listing{Segments: segments, State: held, Open: open, Attachment: sv.disk.heldAttachment(id, held)}, err
 }
 
-func (sv *surveyor) call(ctx context.Context, node rotunda.NodeID, q request) ([]byte, error) {
-	q.Recording = peercall.Recordings.Recording
-	b, err := json.Marshal(q)
-	if err != nil {
-		return nil, err
-	}
-	return sv.cfg.Call(ctx, node, b)
-}
-
-// callJSON sends a request and decodes the response.
-func (sv *surveyor) callJSON(ctx context.Context, node rotunda.NodeID, q request, into any) error {
-	response, err := sv.call(ctx, node, q)
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(response, into); err != nil {
-		return fmt.Errorf("%w: %w", errResponse, err)
-	}
-	return nil
-}
-
 // fetchLimits limits requests to other holders.
 type fetchLimits struct {
 	batchBytes  int64         // bytes of segments in one response
@@ -172,8 +163,8 @@ type fetchLimits struct {
 // slowLimits applies to building a file, which can wait for slow holders. fastLimits applies when a user is waiting, as
 // for rewinding a live room.
 var (
-	slowLimits = fetchLimits{batchBytes: cascade.FetchedMax, listTimeout: time.Minute}
-	fastLimits = fetchLimits{batchBytes: cascade.FetchedMax / 8, listTimeout: 2 * time.Second}
+	slowLimits = fetchLimits{batchBytes: peercall.ResponseMax, listTimeout: time.Minute}
+	fastLimits = fetchLimits{batchBytes: peercall.ResponseMax / 8, listTimeout: 2 * time.Second}
 )
 
 func (l fetchLimits) withScrub(scrub bool) fetchLimits {
@@ -197,7 +188,7 @@ type sealedSegment struct {
 func (sv *surveyor) newFetcher(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID, segments []segmentInfo, limits fetchLimits) *fetcher {
 	return &fetcher{
 		call: func(batch []segmentInfo) ([]byte, error) {
-			return sv.call(ctx, node, request{Room: id, Segments: batch})
+			return sv.call[[]byte](ctx, node, request{Room: id, Segments: batch})
 		},
 		batchBytes: limits.batchBytes,
 		pending:    slices.SortedStableFunc(slices.Values(segments), func(a, b segmentInfo) int { return cmp.Compare(a.Begun, b.Begun) }),

@@ -187,7 +187,8 @@ func (r *replicator) recorded(now time.Time, id rotunda.RoomID) {
 }
 
 func (r *replicator) requestCopy(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID) {
-	if _, err := r.surveyor.call(ctx, node, request{Room: id, Copy: true}); err != nil && ctx.Err() == nil {
+	_, err := r.surveyor.call[[]byte](ctx, node, request{Room: id, Copy: true})
+	if err != nil && ctx.Err() == nil {
 		r.cfg.Logger.Info("cannot request a copy of a recording", "room", id, "peer", node, "error", err)
 	}
 }

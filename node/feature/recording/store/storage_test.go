@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"rotunda"
+
+	"rotunda/internal/peercall"
 )
 
 func TestHoldersDown(t *testing.T) {
@@ -278,7 +280,7 @@ func FuzzPeerInput(f *testing.F) {
 	s, err := New(Config{Dir: f.TempDir()})
 	must(f, err)
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s.Serve(t.Context(), b)
+		s.Calls()[peercall.Recordings](t.Context(), b)
 		if o, ok := parseObject(string(b)); ok && (o.key() != string(b) || filepath.Base(o.name()) != o.name()) {
 			t.Errorf("%q parses as %+v, which does not round-trip or has an unsafe name", b, o)
 		}

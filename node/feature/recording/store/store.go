@@ -35,6 +35,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/internal/dependency"
 	"rotunda/internal/jobstatus"
+	"rotunda/internal/peercall"
 	"rotunda/internal/wait"
 	"rotunda/node/audio/mix"
 	"rotunda/node/bucket"
@@ -77,8 +78,8 @@ type Config struct {
 	// RestoreWithdrawal writes a speaker's withdrawal back to a log that lost it in a restore from a backup. It is
 	// called repeatedly until the log no longer shows the speaker's outdated consent.
 	RestoreWithdrawal func(ctx context.Context, id rotunda.RoomID, speaker rotunda.SSRC, at time.Time)
-	// Call sends a request to another node's Serve method.
-	Call func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error)
+	// Call reaches the Store.Calls of another node.
+	Call peercall.Transport
 	// Peers returns the other nodes that are alive, not draining and allowed to hold the room, in order of preference.
 	Peers func(rotunda.RoomID, Room) []rotunda.NodeID
 	// Removed reports whether a node has been removed from the mesh, so that its audio cannot return. It may be nil.

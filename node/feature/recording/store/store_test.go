@@ -71,7 +71,7 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 			if m.down[node] {
 				return nil, errors.New("unreachable")
 			}
-			return peercall.Table{peercall.Recordings: m.stores[node].Serve}.Serve(ctx, peercall.Caller{Inside: func(rotunda.RoomID) bool { return true }}, request), nil
+			return m.stores[node].Calls().Serve(ctx, peercall.Caller{Inside: func(rotunda.RoomID) bool { return true }}, request)
 		},
 		Failed: func(_ rotunda.RoomID, err error) { m.failed = append(m.failed, err) },
 		RestoreWithdrawal: func(_ context.Context, _ rotunda.RoomID, voice rotunda.SSRC, _ time.Time) {

@@ -5,13 +5,9 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
-	"encoding/json"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"rotunda"
 	"rotunda/internal/peercall"
@@ -39,13 +35,14 @@ type Mesh struct {
 	Self rotunda.NodeID
 	// Peers returns the other nodes that are up. joined is false if this node has not found its mesh yet.
 	Peers func() (peers []rotunda.NodeID, joined bool)
-	// Call passes a request to a peer's Serve over an authenticated and encrypted connection.
-	Call func(ctx context.Context, peer rotunda.NodeID, request []byte) ([]byte, error)
+	// Call reaches a peer's Manager.Calls over an authenticated and encrypted connection.
+	Call peercall.Transport
 }
+
+var statusCall = peercall.Method[request, status]{Protocol: peercall.WebCertificate, Timeout: callTimeout}
 
 // request asks for a peer's status, or sends it the response to a challenge.
 type request struct {
-	peercall.Protocol
 	Host      string `json:"host"`
 	Directory string `json:"directory,omitempty"`
 	Challenge []byte `json:"challenge,omitempty"` // a bundle
@@ -60,21 +57,14 @@ type status struct {
 	Bundle   []byte `json:"bundle,omitempty"`   // its certificate and private key
 }
 
-// Serve answers a peer's request. m may be nil on a node that does not use ACME.
-func (m *Manager) Serve(_ context.Context, data []byte) []byte {
-	var r request
-	if json.Unmarshal(data, &r) != nil {
-		return nil
-	}
-	var s status
-	if m != nil {
-		s = m.answer(r)
-	}
-	response, err := json.Marshal(s)
-	if err != nil {
-		panic(err) // a status always marshals
-	}
-	return response
+// Calls returns the handler of the peers' requests. m may be nil on a node that does not use ACME.
+func (m *Manager) Calls() peercall.Table {
+	return statusCall.Serve(func(_ context.Context, r request) (status, error) {
+		if m == nil {
+			return status{}, nil
+		}
+		return m.answer(r), nil
+	})
 }
 
 func (m *Manager) answer(r request) status {
@@ -104,20 +94,9 @@ func (m *Manager) answer(r request) status {
 	return s
 }
 
-// call sends a request to a peer. It returns nil if the peer does not answer, is still starting or is an older version.
-func (m *Manager) call(ctx context.Context, peer rotunda.NodeID, r request) *status {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	r.Protocol = peercall.WebCertificate
-	data, err := json.Marshal(r)
-	if err != nil {
-		panic(err) // a request always marshals
-	}
-	var s status
-	if data, err = m.cfg.Mesh.Call(ctx, peer, data); err != nil || json.Unmarshal(data, &s) != nil {
-		return nil
-	}
-	return &s
+// call sends a request to peers.
+func (m *Manager) call(ctx context.Context, peers []rotunda.NodeID, r request) []peercall.Result[status] {
+	return peercall.Each(peers, callsMax, func(peer rotunda.NodeID) (status, error) { return statusCall.Call(ctx, m.cfg.Mesh.Call, peer, r) })
 }
 
 // sendChallenge sends the response to a challenge to all peers, because the CA may connect to any of them.
@@ -126,19 +105,12 @@ func (m *Manager) sendChallenge(ctx context.Context, host string, c *tls.Certifi
 	if err != nil {
 		panic(err) // challenge certificates have ECDSA keys
 	}
-	var calls errgroup.Group
-	calls.SetLimit(callsMax)
 	peers, _ := m.cfg.Mesh.Peers()
-	for _, peer := range peers {
-		calls.Go(func() error {
-			if m.call(ctx, peer, request{Host: host, Challenge: bundle}) == nil {
-				return fmt.Errorf("%s did not answer", peer)
-			}
-			return nil
-		})
-	}
-	if err := calls.Wait(); err != nil && ctx.Err() == nil {
-		m.cfg.Logger.Warn("not every node received the ACME challenge, so the validation may fail", "host", host, "error", err)
+	for _, r := range m.call(ctx, peers, request{Host: host, Challenge: bundle}) {
+		if r.Err != nil && ctx.Err() == nil {
+			m.cfg.Logger.Warn("not every node received the ACME challenge, so the validation may fail", "host", host, "error", r.Err)
+			return
+		}
 	}
 }
 
@@ -182,15 +154,10 @@ func (m *Manager) survey(ctx context.Context, h *hostState, peers []rotunda.Node
 	complete = true
 	for start, size := 0, 1; start < len(peers); start, size = start+size, min(2*size, callsMax) {
 		batch := peers[start:min(start+size, len(peers))]
-		answers := make([]*status, len(batch))
-		var calls sync.WaitGroup
-		for i, peer := range batch {
-			calls.Go(func() { answers[i] = m.call(ctx, peer, request{Host: h.host, Directory: m.cfg.Directory}) })
-		}
-		calls.Wait()
-		for i, s := range answers {
+		for i, r := range m.call(ctx, batch, request{Host: h.host, Directory: m.cfg.Directory}) {
+			s := r.Value
 			switch {
-			case s == nil:
+			case r.Err != nil:
 				complete = false
 			case m.adopt(h, s.Bundle, batch[i]) && !h.due(time.Now()):
 				return true, complete

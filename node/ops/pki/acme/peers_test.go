@@ -22,6 +22,8 @@ import (
 	"golang.org/x/crypto/acme"
 
 	"rotunda"
+
+	"rotunda/internal/peercall"
 )
 
 const (
@@ -102,7 +104,7 @@ func (c *cluster) stop(ids ...rotunda.NodeID) {
 func (c *cluster) call(ctx context.Context, peer rotunda.NodeID, request []byte) ([]byte, error) {
 	time.Sleep(50 * time.Millisecond)
 	if m := c.node(peer); m != nil {
-		return m.Serve(ctx, request), nil
+		return m.Calls()[peercall.WebCertificate](ctx, request)
 	}
 	return nil, errors.New("unreachable")
 }
@@ -280,7 +282,7 @@ func FuzzServe(f *testing.F) {
 		}
 		text := strings.ToLower(string(data))
 		allowed := strings.Contains(text, sharedName) && strings.Contains(text, "ca.invalid") || strings.Contains(text, `\`)
-		if response := m.Serve(t.Context(), data); strings.Contains(string(response), "bundle") && !allowed {
+		if response, _ := m.Calls()[peercall.WebCertificate](t.Context(), data); strings.Contains(string(response), "bundle") && !allowed {
 			t.Errorf("%q returned a private key", data)
 		}
 	})
