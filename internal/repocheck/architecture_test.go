@@ -87,7 +87,7 @@ var testOnly = []string{
 var pure = []string{
 	"internal/backoff", "internal/etag", "internal/instant", "internal/stall", "internal/weburl",
 	"", "cascade/aggregate", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous",
-	"internal/roomlink", "internal/zoneinfo", "control/api/ranking", "control/delivery/claim", "node/feature/webhook/queue", "node/feature/push/jobs",
+	"internal/roomlink", "internal/zoneinfo", "control/api/ranking", "control/lease", "node/feature/webhook/queue", "node/feature/push/jobs",
 	"node/feature/attendance/ledger", "node/feature/questions/board", "control/caption", "control/lobby", "node/feature/operator/overview",
 	"control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast",
 	"node/feature/recording/segment", "node/rooms/failover",

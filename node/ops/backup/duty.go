@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/control/lease"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/config"
@@ -36,8 +37,8 @@ type status struct {
 	Failed  bool      `json:"failed,omitempty"` // the last attempt failed, so another node may take over
 }
 
-// lease is the value of a row of Stream.
-type lease struct {
+// leaseRow is the value of a row of Stream.
+type leaseRow struct {
 	Holder rotunda.NodeID   `json:"holder"`
 	Nodes  []rotunda.NodeID `json:"nodes"` // all that have had this destination
 	status
@@ -61,7 +62,7 @@ func Holders(ctx context.Context, table eventlog.Table, cfg config.Config) ([]ro
 	if err != nil || rows[0].Version == 0 {
 		return nil, err
 	}
-	var l lease
+	var l leaseRow
 	if err := json.Unmarshal(rows[0].Value, &l); err != nil || l.Problem == "" {
 		return []rotunda.NodeID{l.Holder}, err
 	}
@@ -73,14 +74,13 @@ type duty struct {
 	*Service
 	report func(problems []string)
 	cfg    config.Config
-	nodes  atomic.Pointer[[]rotunda.NodeID] // lease.Nodes; nil without Service.Duty
+	nodes  atomic.Pointer[[]rotunda.NodeID] // leaseRow.Nodes; nil without Service.Duty
 
 	// The rest is owned by follow.
-	status  status
-	version int64     // of the lease
-	changed time.Time // when this node saw that version first
-	failed  time.Time // when a backup last failed on this node
-	pruned  time.Time // the last cutoff that this node has applied
+	status status
+	lease  lease.Lease
+	failed time.Time // when a backup last failed on this node
+	pruned time.Time // the last cutoff that this node has applied
 }
 
 // follow follows the lease, runs the writer while this node holds it, and reports the status until ctx ends.
@@ -143,27 +143,28 @@ func (d *duty) renew(ctx context.Context, held bool) bool {
 	key, self := leaseKey(d.cfg), d.cfg.ID
 	rows, err := d.Duty.Get(ctx, key)
 	if err != nil {
-		d.changed = time.Now() // the holder may be unable to renew it
+		d.lease = lease.Lease{} // the holder may be unable to renew it
 		return held
 	}
-	if rows[0].Version != d.version {
-		d.version, d.changed = rows[0].Version, time.Now()
-	}
-	var l lease
+	var l leaseRow
 	if json.Unmarshal(rows[0].Value, &l) != nil {
-		l = lease{status: d.status}
+		l = leaseRow{status: d.status}
 	}
-	switch held = held && l.Holder == self; {
-	case held:
+	d.lease = d.lease.Observe(time.Now(), l.Holder, rows[0].Version)
+	held = held && l.Holder == self
+	if held {
 		l.status = d.status
-	case l.Holder == "", time.Since(d.changed) >= leaseTime, l.Failed && time.Since(d.failed) >= retryAfter, d.Removed != nil && d.Removed(l.Holder):
-		l.Holder, l.Failed = self, false
+	} else if d.lease.Free(time.Now(), leaseTime, d.Removed) || l.Failed && time.Since(d.failed) >= retryAfter {
+		l.Holder = self
+		l.Failed = false
 	}
+	d.status = l.status
 	listed := slices.Contains(l.Nodes, self)
-	if d.status = l.status; !listed {
+	if !listed {
 		l.Nodes = append(l.Nodes, self)
 	}
-	if d.nodes.Store(&l.Nodes); listed && l.Holder != self {
+	d.nodes.Store(&l.Nodes)
+	if listed && l.Holder != self {
 		return false
 	}
 	value, err := json.Marshal(l)

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/control/lease"
 	"rotunda/internal/wait"
 	"rotunda/node/ops/join"
 )
@@ -27,12 +29,6 @@ type Lock struct {
 	What   string         `json:"what"`             // the command, for other operators
 	Via    rotunda.NodeID `json:"via,omitempty"`    // the node whose admin port it uses
 	Urgent bool           `json:"urgent,omitempty"` // takes the lock from another command
-}
-
-// sighting is when this node first saw a version of the lock's row.
-type sighting struct {
-	version int64
-	at      time.Time
 }
 
 // Lock takes or renews the lock, or releases it. It returns a refusal if another command holds it.
@@ -59,7 +55,8 @@ func (s *Service) Lock(ctx context.Context, want Lock, release bool) error {
 		if release {
 			u = eventlog.Update{If: rows, Delete: []string{lockKey}}
 		}
-		if err := table.Update(ctx, u); !errors.Is(err, eventlog.ErrConflict) {
+		err = table.Update(ctx, u)
+		if !errors.Is(err, eventlog.ErrConflict) {
 			return err
 		}
 	}
@@ -67,12 +64,9 @@ func (s *Service) Lock(ctx context.Context, want Lock, release bool) error {
 
 // abandoned reports whether the command that holds a lock has ended without releasing it.
 func (s *Service) abandoned(held Lock, version int64) bool {
-	seen := s.lockSeen.Load()
-	if seen == nil || seen.version != version {
-		seen = &sighting{version, time.Now()}
-		s.lockSeen.Store(seen)
-	}
-	return time.Since(seen.at) >= LockTimeout || s.Removed(held.Via)
+	seen := cmp.Or(s.lockSeen.Load(), &lease.Lease{}).Observe(time.Now(), held.Via, version)
+	s.lockSeen.Store(&seen)
+	return seen.Free(time.Now(), LockTimeout, s.Removed)
 }
 
 // cancelAbandonedRemovals clears Node.Leaving once no command and no drain continues the removal. It runs until ctx ends.

@@ -12,6 +12,7 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control/eventlog"
+	"rotunda/control/lease"
 	"rotunda/internal/network"
 	"rotunda/internal/wait"
 	"rotunda/node/config"
@@ -81,7 +82,7 @@ type Service struct {
 	wanted   atomic.Pointer[time.Time] // the version that a command last waited for
 	received atomic.Pointer[time.Time] // when the node started or last received a version
 	orphaned atomic.Pointer[time.Time] // see migrate
-	lockSeen atomic.Pointer[sighting]
+	lockSeen atomic.Pointer[lease.Lease]
 	trusting atomic.Bool // ReloadLogTrust is running
 	ignored  atomic.Bool // the mesh has versioned settings, but this node is configured by hand
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/delivery/claim"
+	"rotunda/control/lease"
 )
 
 // Limits on notifications to the followers of one host.
@@ -48,7 +48,8 @@ type Job struct {
 
 // Runnable reports whether the node self may run the job.
 func (j Job) Runnable(now time.Time, self rotunda.NodeID, up func(rotunda.NodeID) bool) bool {
-	return !j.Done && (j.Sender == self || claim.Holder{Node: j.Sender, ReportedAt: j.ReportedAt}.Replaceable(now, self, up))
+	held := lease.Lease{Holder: j.Sender, Renewed: j.ReportedAt}
+	return !j.Done && (j.Sender == self || held.Free(now, lease.DeliveryTimeout, func(n rotunda.NodeID) bool { return !up(n) }))
 }
 
 // Entry is one entry of the stream. It replaces the job with the given ID.

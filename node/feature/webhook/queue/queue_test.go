@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/delivery/claim"
+	"rotunda/control/lease"
 	"rotunda/internal/instant"
 )
 
@@ -258,8 +258,8 @@ func TestCanClaim(t *testing.T) {
 	}{
 		"no sender":                    {Shard{ReportedAt: start}, start, true},
 		"already the sender":           {Shard{Sender: "self", ReportedAt: start}, start, false},
-		"another node is the sender":   {Shard{Sender: "other", ReportedAt: start}, at(claim.Timeout), false},
-		"the sender stopped reporting": {Shard{Sender: "other", ReportedAt: start}, at(claim.Timeout + 1), true},
+		"another node is the sender":   {Shard{Sender: "other", ReportedAt: start}, at(lease.DeliveryTimeout - 1), false},
+		"the sender stopped reporting": {Shard{Sender: "other", ReportedAt: start}, at(lease.DeliveryTimeout), true},
 		"the other node is dead":       {Shard{Sender: "dead", ReportedAt: start}, start, true},
 	} {
 		if got := c.shard.CanClaim(c.now, "self", up); got != c.may {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/delivery/claim"
+	"rotunda/control/lease"
 )
 
 // StaleAfter is how long an inactive shard is kept. After that, its endpoint counts as removed from every configuration.
@@ -86,7 +86,8 @@ func (l Shard) NextUniqueFrom(now time.Time, log string) time.Time {
 
 // CanClaim reports whether the node self may become the shard's sender. The function up reports whether a node is alive.
 func (l Shard) CanClaim(now time.Time, self rotunda.NodeID, up func(rotunda.NodeID) bool) bool {
-	return claim.Holder{Node: l.Sender, ReportedAt: l.ReportedAt}.Replaceable(now, self, up)
+	held := lease.Lease{Holder: l.Sender, Renewed: l.ReportedAt}
+	return l.Sender != self && held.Free(now, lease.DeliveryTimeout, func(n rotunda.NodeID) bool { return !up(n) })
 }
 
 // EntryType is the type of an Entry.
