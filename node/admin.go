@@ -63,7 +63,7 @@ func (n *Node) auditAdmin(r *http.Request, e audit.Entry) {
 	} else {
 		n.logger.Warn("the audit log is not open yet; this action is recorded only here", "action", e.Action)
 	}
-	api.RecordAdmin(r, log, n.logger, e)
+	api.Record(r.Context(), log, n.logger, e.ByAdmin(r.Context()))
 }
 
 // adminNode implements admin.Node.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
-	"net/http"
 	"strings"
 	"sync"
 	"time"
@@ -37,7 +36,8 @@ func (a *Router) Audit(ctx context.Context, e audit.Entry) {
 	if x := exchangeOf(ctx); x != nil {
 		e.Action = cmp.Or(e.Action, x.route.AuditAction(), x.route.ID)
 	}
-	if ctx.Value(adminKey{}) != nil {
+	if action, ok := ctx.Value(adminKey{}).(string); ok {
+		e.Action = cmp.Or(e.Action, action)
 		e = e.ByAdmin(ctx)
 	} else {
 		e.Via, e.By, e.ByName, e.Token = audit.ViaAPI, c.User, c.Name, c.ID
@@ -140,9 +140,4 @@ func (r *recentAccess) first(now time.Time, key string) bool {
 	}
 	r.at[key] = now
 	return true
-}
-
-// RecordAdmin is like Record, for a request to the admin port.
-func RecordAdmin(r *http.Request, log *audit.Log, logger *slog.Logger, e audit.Entry) {
-	Record(r.Context(), log, logger, e.ByAdmin(r.Context()))
 }

@@ -8,7 +8,6 @@ package feature
 import (
 	"context"
 	"log/slog"
-	"net/http"
 	"time"
 
 	"rotunda"
@@ -173,6 +172,3 @@ type Status struct {
 
 // Retention returns when recordings expire.
 func (h *Host) Retention() room.Retention { return h.Config.Retention().Replays }
-
-// AuditAdmin records an action that came through the admin port.
-func (h *Host) AuditAdmin(r *http.Request, e audit.Entry) { api.RecordAdmin(r, h.Audit, h.Logger, e) }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"strings"
 	"time"
 
 	"rotunda"
@@ -33,19 +35,25 @@ func (e answeredError) Error() string {
 
 func (answeredError) Unwrap() error { return room.ErrConflict }
 
-func (a *routes) answerReport(ctx context.Context, in *ackCall) (*api.BodyOf[QueuedReport], error) {
-	r, err := a.answer(ctx, in.Report, *cmp.Or(in.Body, &ackBody{}))
-	return &api.BodyOf[QueuedReport]{Body: r}, err
-}
+// AdminAnswer closes a report.
+var AdminAnswer = actions.Declare("POST /v1/moderation/reports/{report}/answer", (*routes).answerReport, api.Operation{
+	ID: "answerReport", Method: http.MethodPost, Path: "/reports/{report}/ack", Summary: "Answer a report", Audit: api.AuditChange,
+	About: "The reporter can read the answer. A new answer replaces the previous one, which the response has in replaced. " +
+		"With expect, the request fails with 409 if another answer has been given in the meantime.",
+	Errors: append([]int{http.StatusNotFound}, api.WriteErrors...),
+})
 
-func (a *routes) answer(ctx context.Context, id string, b ackBody) (QueuedReport, error) {
+func (a *routes) answerReport(ctx context.Context, in *AckCall) (QueuedReport, error) {
+	id := strings.ToUpper(in.Report)
+	b := cmp.Or(in.Body, &AckBody{})
 	expected, err := time.Parse(time.RFC3339, b.Expect) // zero for an open report
 	if err != nil && b.Expect != "" && b.Expect != "open" {
 		return QueuedReport{}, fmt.Errorf("expect: %w: must be open or the closedAt of an answer", room.ErrInvalid)
 	}
 	var before report.Report
 	r, err := a.cfg.People.Reports.Answer(ctx, api.ClaimsOf(ctx).User, id, b.Answer, func(stored report.Report) error {
-		if before = stored; b.Expect != "" && !stored.Open() && !stored.Closed.Equal(expected) {
+		before = stored
+		if b.Expect != "" && !stored.Open() && !stored.Closed.Equal(expected) {
 			return room.ErrConflict
 		}
 		return nil
@@ -53,8 +61,8 @@ func (a *routes) answer(ctx context.Context, id string, b ackBody) (QueuedReport
 	if errors.Is(err, room.ErrConflict) {
 		err = answeredError{cmp.Or(a.nameOf(ctx, before.AnsweredBy), "Another operator"), before.Answer}
 	}
-	if err := a.Audited(ctx, audit.Entry{Action: "answerReport", Target: id, Room: r.Room, User: r.User, UserName: r.Name, Detail: b.Answer}, err); err != nil {
-		return QueuedReport{}, err
+	if err := a.Audited(ctx, audit.Entry{Target: id, Room: r.Room, User: r.User, UserName: r.Name, Detail: b.Answer}, err); err != nil {
+		return QueuedReport{}, describeMissing(err, "report "+in.Report+" does not exist")
 	}
 	all, _ := a.cfg.People.Reports.All(ctx) // the context is optional
 	out := a.queued(ctx, all, []*report.Report{&r})[0]

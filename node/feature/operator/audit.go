@@ -10,7 +10,8 @@ import (
 )
 
 type (
-	auditCall struct {
+	// AuditCall selects entries of the audit log.
+	AuditCall struct {
 		By     string `query:"by" maxLength:"71" example:"olga" doc:"Only actions of this operator or admin key, or admin-port for all those through an admin port."`
 		Room   string `query:"room" maxLength:"64" example:"k3v9q7m2x4ab" doc:"Only actions that affect this room."`
 		User   string `query:"user" maxLength:"64" example:"g_7h2k9m4p" doc:"Only actions that affect this user."`
@@ -28,28 +29,30 @@ type (
 	}
 )
 
-func (a *routes) registerAudit() {
-	api.Register(a, api.Operation{
-		ID: "listAudit", Method: http.MethodGet, Path: "/v1/operator/audit", Tag: "Operator", Summary: "Read the audit log", NeedsToken: true,
+// AdminAudit lists the entries of the audit log.
+var AdminAudit = actions.DeclareList("GET /v1/moderation/audit", (*routes).listAudit,
+	func(page *api.PageOf[auditBody]) []AuditEntry { return page.Body.Entries }, api.Operation{
+		ID: "listAudit", Method: http.MethodGet, Path: "/audit", Summary: "Read the audit log", Audit: api.NotAudited,
 		About: "Lists the most recent actions of operators on any node, including those that came through an admin port.",
-		Edge:  api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
-	}, func(ctx context.Context, in *auditCall) (*api.PageOf[auditBody], error) {
-		some, next, err := api.Page(a.auditEntries(*in, in.Limit+1), func(e AuditEntry) api.Place { return auditPlace(&e.Entry) }, in.Cursor, in.Limit)
-		for i, e := range some {
-			if e.Room != "" && !e.Room.Fenced() {
-				s, _ := a.cfg.Control.Directory.Find(ctx, e.Room)
-				some[i].RoomTitle = s.Title
-			}
-		}
-		link := api.NextLink("/v1/operator/audit", map[string]string{"by": in.By, "room": in.Room, "user": in.User}, in.Limit, next)
-		return &api.PageOf[auditBody]{Link: link, Body: auditBody{Entries: some, NextCursor: next}}, err
 	})
+
+func (a *routes) listAudit(ctx context.Context, in *AuditCall) (*api.PageOf[auditBody], error) {
+	limit := pageSize(in.Limit)
+	some, next, err := api.Page(a.auditEntries(*in, limit+1), func(e AuditEntry) api.Place { return auditPlace(&e.Entry) }, in.Cursor, limit)
+	for i, e := range some {
+		if e.Room != "" && !e.Room.Fenced() && !api.FromAdminPort(ctx) { // the command shows no titles
+			s, _ := a.cfg.Control.Directory.Find(ctx, e.Room)
+			some[i].RoomTitle = s.Title
+		}
+	}
+	link := api.NextLink("/v1/operator/audit", map[string]string{"by": in.By, "room": in.Room, "user": in.User}, limit, next)
+	return &api.PageOf[auditBody]{Link: link, Body: auditBody{Entries: some, NextCursor: next}}, err
 }
 
 func auditPlace(e *audit.Entry) api.Place { return api.Place{Rank: -e.At.UnixMicro(), ID: e.ID} }
 
 // auditEntries returns the first n entries that match a query's filters and follow its cursor, newest first.
-func (a *routes) auditEntries(q auditCall, n int) []AuditEntry {
+func (a *routes) auditEntries(q AuditCall, n int) []AuditEntry {
 	found := []AuditEntry{}
 	if a.cfg.Audit == nil {
 		return found

@@ -11,48 +11,44 @@ import (
 	"rotunda/control/audit"
 	"rotunda/control/budget"
 	"rotunda/control/eventlog"
+	"rotunda/node/ops/admin"
 )
 
 type (
 	budgetsBody struct {
-		Budgets []spentBudget `json:"budgets" nullable:"false" doc:"The spent budgets, in order of their names."`
+		Budgets []budget.Status `json:"budgets" nullable:"false" doc:"The spent budgets, in order of their names."`
 	}
-	spentBudget budget.Status
-	budgetCall  struct {
+	// BudgetCall names a storage budget.
+	BudgetCall struct {
 		Budget budget.Name `path:"budget" maxLength:"80" example:"guest:g_7h2k9m4p" doc:"The budget's name."`
 	}
 )
 
-func (a *routes) registerBudgets() {
-	const tag, root = "Operator", "/v1/operator/budgets"
-	api.Register(a, api.Operation{
-		ID: "listBudgets", Method: http.MethodGet, Path: root, Tag: tag, Summary: "List spent storage budgets",
-		NeedsToken: true, Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
-	}, func(context.Context, *struct{}) (*api.BodyOf[budgetsBody], error) {
-		all := []spentBudget{}
-		for _, s := range a.cfg.Ledger.Spent() {
-			all = append(all, spentBudget(s))
-		}
-		return &api.BodyOf[budgetsBody]{Body: budgetsBody{all}}, nil
+// The actions on storage budgets.
+var (
+	AdminBudgets = actions.DeclareList("GET /v1/moderation/budgets", (*routes).listBudgets,
+		func(list *api.BodyOf[budgetsBody]) []budget.Status { return list.Body.Budgets }, api.Operation{
+			ID: "listBudgets", Method: http.MethodGet, Path: "/budgets", Summary: "List spent storage budgets", Audit: api.NotAudited,
+		})
+	AdminResetBudget = actions.Declare("DELETE /v1/moderation/budgets/{budget}", (*routes).resetBudget, api.Operation{
+		ID: "resetBudget", Method: http.MethodDelete, Path: "/budgets/{budget}", Summary: "Refill a storage budget", Audit: api.AuditChange,
+		Status: http.StatusNoContent, Errors: append([]int{http.StatusNotFound}, api.WriteErrors...),
 	})
-	api.Register(a, api.Operation{
-		ID: "resetBudget", Method: http.MethodDelete, Path: root + "/{budget}", Tag: tag, Summary: "Refill a storage budget",
-		NeedsToken: true, Status: http.StatusNoContent, Errors: append([]int{http.StatusNotFound}, api.WriteErrors...),
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
-	}, func(ctx context.Context, in *budgetCall) (*api.EmptyResponse, error) {
-		return &api.EmptyResponse{}, a.resetBudget(ctx, in.Budget)
-	})
+)
+
+func (a *routes) listBudgets(context.Context, *admin.None) (*api.BodyOf[budgetsBody], error) {
+	return &api.BodyOf[budgetsBody]{Body: budgetsBody{a.cfg.Ledger.Spent()}}, nil
 }
 
-func (a *routes) resetBudget(ctx context.Context, name budget.Name) error {
-	err := a.cfg.Ledger.Reset(ctx, name)
+func (a *routes) resetBudget(ctx context.Context, in *BudgetCall) (budget.Status, error) {
+	err := a.cfg.Ledger.Reset(ctx, in.Budget)
 	switch {
 	case errors.Is(err, budget.ErrUnknown):
-		err = missingError(fmt.Sprintf("the budget %s is unused or does not exist", name))
+		err = missingError(fmt.Sprintf("the budget %s is unused or does not exist", in.Budget))
 	case errors.Is(err, eventlog.ErrUnknown):
 		err = control.ErrUnknownOutcome
 	case err != nil:
 		err = fmt.Errorf("%w: %w", control.ErrUnavailable, err)
 	}
-	return a.Audited(ctx, audit.Entry{Action: "resetBudget", Target: string(name)}, err)
+	return a.cfg.Ledger.Status(in.Budget), a.Audited(ctx, audit.Entry{Target: string(in.Budget)}, err)
 }

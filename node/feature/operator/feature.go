@@ -11,6 +11,7 @@ import (
 	"rotunda"
 	"rotunda/control/access"
 	"rotunda/control/api"
+	"rotunda/control/budget"
 	"rotunda/internal/dependency"
 	"rotunda/internal/problem"
 	"rotunda/node/feature"
@@ -65,7 +66,7 @@ func (a *routes) extension() api.Extension {
 		},
 		SchemaNames: map[reflect.Type]string{
 			reflect.TypeFor[dependency.Status](): "DependencyStatus", reflect.TypeFor[problem.Problem](): "NodeProblem",
-			reflect.TypeFor[problem.Past](): "EndedProblem",
+			reflect.TypeFor[problem.Past](): "EndedProblem", reflect.TypeFor[budget.Status](): "SpentBudget",
 		},
 		Problems: []api.ProblemType{
 			api.Unknown(membership.ErrUnknownNode), conflict(membership.ErrNotMissing), conflict(membership.ErrNotRevocable), conflict(drain.ErrRefused),

@@ -8,6 +8,7 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/audit"
+	"rotunda/node/feature"
 	"rotunda/node/feature/operator/overview"
 	"rotunda/node/ops/drain"
 )
@@ -26,46 +27,42 @@ type (
 	}
 )
 
-// registerConsole adds a route below /v1/operator.
-func registerConsole[I, O any](a *routes, op api.Operation, handle func(context.Context, *I) (*O, error)) {
-	op.Tag, op.NeedsToken, op.Guard, op.Path = "Operator", true, api.Unguarded, "/v1/operator"+op.Path
-	op.Errors = append(op.Errors, http.StatusServiceUnavailable)
-	api.Register(a, op, handle)
-}
+// unavailable returns the error statuses of a route that can fail with 503, and with the given others.
+func unavailable(others ...int) []int { return append(others, http.StatusServiceUnavailable) }
 
 func (a *routes) registerOperatorMesh() {
-	registerConsole(a, api.Operation{
+	feature.RegisterOperator(a, api.Operation{
 		ID: "getMesh", Method: http.MethodGet, Path: "/mesh", Summary: "Get the state of the mesh",
 		About: "Returns every node with its load, links and certificates, the state of the control log, and a list of problems. " +
 			"The responding node collects the data from its peers and caches it for a few seconds. It also works while the control log is unavailable.",
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
+		Audit: api.NotAudited, Errors: unavailable(),
 	}, func(ctx context.Context, _ *struct{}) (*api.BodyOf[overview.MeshOverview], error) {
 		mesh, err := a.collector.overview(ctx)
 		return &api.BodyOf[overview.MeshOverview]{Body: mesh}, err
 	})
-	nodeErrors := []int{http.StatusNotFound, http.StatusConflict}
-	registerConsole(a, api.Operation{
-		ID: "drainNode", Method: http.MethodPost, Path: "/nodes/{node}/drain", Summary: "Drain a node", Status: http.StatusNoContent, Errors: nodeErrors,
+	nodeErrors := unavailable(http.StatusNotFound, http.StatusConflict)
+	feature.RegisterOperator(a, api.Operation{
+		ID: "drainNode", Method: http.MethodPost, Path: "/nodes/{node}/drain", Summary: "Drain a node", Status: http.StatusNoContent,
 		About: "The node moves its sessions and rooms to other nodes, and stops when it is empty or the deadline passes. The response does not wait for that.",
-		Edge:  api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
+		Audit: api.AuditChange, Errors: nodeErrors,
 	}, a.drainNode)
-	registerConsole(a, api.Operation{
-		ID: "cancelDrain", Method: http.MethodDelete, Path: "/nodes/{node}/drain", Summary: "Cancel a drain", Status: http.StatusNoContent, Errors: nodeErrors,
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
+	feature.RegisterOperator(a, api.Operation{
+		ID: "cancelDrain", Method: http.MethodDelete, Path: "/nodes/{node}/drain", Summary: "Cancel a drain", Status: http.StatusNoContent,
+		Audit: api.AuditChange, Errors: nodeErrors,
 	}, func(ctx context.Context, in *nodeCall) (*api.EmptyResponse, error) {
 		return &api.EmptyResponse{}, a.orderDrain(ctx, drain.Request{Node: in.Node, Cancel: true})
 	})
-	registerConsole(a, api.Operation{
-		ID: "forgetNode", Method: http.MethodDelete, Path: "/nodes/{node}", Summary: "Forget a missing node", Status: http.StatusNoContent, Errors: nodeErrors,
+	feature.RegisterOperator(a, api.Operation{
+		ID: "forgetNode", Method: http.MethodDelete, Path: "/nodes/{node}", Summary: "Forget a missing node", Status: http.StatusNoContent,
 		About: "Removes a dead node from the member list of every node, which resolves its alert. The node can still rejoin later.",
-		Edge:  api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
+		Audit: api.AuditChange, Errors: nodeErrors,
 	}, func(ctx context.Context, in *nodeCall) (*api.EmptyResponse, error) {
 		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Target: string(in.Node)}, a.host.Members.Forget(in.Node))
 	})
-	registerConsole(a, api.Operation{
-		ID: "revokeNode", Method: http.MethodPost, Path: "/nodes/{node}/revoke", Summary: "Revoke a node", Status: http.StatusNoContent, Errors: nodeErrors,
+	feature.RegisterOperator(a, api.Operation{
+		ID: "revokeNode", Method: http.MethodPost, Path: "/nodes/{node}/revoke", Summary: "Revoke a node", Status: http.StatusNoContent,
 		About: "Excludes an edge or an autoscaled node from the mesh at once, without a drain. Its ID can never join again. Its join token stays valid.",
-		Edge:  api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
+		Audit: api.AuditChange, Errors: nodeErrors,
 	}, func(ctx context.Context, in *nodeCall) (*api.EmptyResponse, error) {
 		err := a.host.Node.RevokeNode(ctx, api.ClaimsOf(ctx).User, in.Node)
 		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Target: string(in.Node)}, err)

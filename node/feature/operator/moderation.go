@@ -19,10 +19,12 @@ import (
 	"rotunda/control/report"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
+	"rotunda/node/feature"
 )
 
 type (
-	queueCall struct {
+	// QueueCall selects reports.
+	QueueCall struct {
 		Order  string `query:"order" enum:"oldest,newest" default:"oldest" example:"oldest" doc:"Which reports come first."`
 		State  string `query:"state" enum:"open,answered" default:"open" example:"open" doc:"Whether to list open or answered reports."`
 		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
@@ -58,13 +60,15 @@ type (
 		Oldest     float64        `json:"oldestSeconds" example:"93.5" doc:"The age of the oldest open report, or 0 if none is open."`
 		NextCursor string         `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
 	}
-	ackBody struct {
+	// AckBody is the answer to a report.
+	AckBody struct {
 		Answer string `json:"answer,omitempty" maxLength:"1120" example:"Banned. Thank you." doc:"The outcome, shown to the reporter. At most 280 characters."`
 		Expect string `json:"expect,omitempty" maxLength:"64" example:"open" doc:"Either open, or the closedAt of the answer to replace."`
 	}
-	ackCall struct {
+	// AckCall is a request to answer a report.
+	AckCall struct {
 		Report string `path:"report" maxLength:"64" example:"4PT7VJ2X" doc:"The report's id."`
-		Body   *ackBody
+		Body   *AckBody
 	}
 	// Ban is a ban from the whole mesh.
 	Ban struct {
@@ -79,16 +83,25 @@ type (
 		Bans       []Ban  `json:"bans" nullable:"false" doc:"The bans, sorted by user ID."`
 		NextCursor string `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
 	}
-	userCall struct {
+	// UserCall names a user.
+	UserCall struct {
 		User rotunda.UserID `path:"user" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]+$" example:"g_7h2k9m4p" doc:"The user ID."`
 	}
-	banCall struct {
+	// BanCall is a request to ban a user.
+	BanCall struct {
 		User rotunda.UserID `path:"user" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]+$" example:"g_7h2k9m4p" doc:"The user ID."`
-		Body *banBody
+		Body *BanBody
 	}
-	banBody struct {
+	// BanBody holds the details of a ban.
+	BanBody struct {
 		api.ReasonBody
 		Name string `json:"name,omitempty" maxLength:"256" example:"Eve" doc:"The name for the list of bans and the audit log, if the user has no stored one."`
+	}
+	// BanResult is the state of a user after a ban or its removal.
+	BanResult struct {
+		Banned bool           `json:"banned"`
+		Name   string         `json:"name"`
+		User   rotunda.UserID `json:"user"`
 	}
 	revokeBody struct {
 		Token   string         `json:"token,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]*$" example:"4PT7VJ2X" doc:"The jti of the token to revoke. Set either token or user."`
@@ -97,61 +110,45 @@ type (
 	}
 )
 
-// register adds the routes that require a token with the scope "operator" (docs/adr/0006).
-func (a *routes) register() {
-	const tag, root = "Operator", "/v1/operator"
-	api.Register(a, api.Operation{
-		ID: "listReports", Method: http.MethodGet, Path: root + "/reports", Tag: tag, Summary: "List reports", NeedsToken: true,
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
-	}, a.listReports)
-	api.Register(a, api.Operation{
-		ID: "answerReport", Method: http.MethodPost, Path: root + "/reports/{report}/ack", Tag: tag, Summary: "Answer a report",
-		About: "The reporter can read the answer. A new answer replaces the previous one, which the response has in replaced. " +
-			"With expect, the request fails with 409 if another answer has been given in the meantime.", NeedsToken: true,
-		Errors: append([]int{http.StatusNotFound}, api.WriteErrors...),
-		Edge:   api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
-	}, a.answerReport)
-	api.Register(a, api.Operation{
-		ID: "listBans", Method: http.MethodGet, Path: root + "/bans", Tag: tag, Summary: "List mesh-wide bans", NeedsToken: true,
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
-	}, a.listBans)
-	api.Register(a, api.Operation{
-		ID: "banEverywhere", Method: http.MethodPut, Path: root + "/bans/{user}", Tag: tag, Summary: "Ban a user from the mesh",
+// The actions on reports and bans.
+var (
+	AdminReports = actions.DeclareList("GET /v1/moderation/reports", (*routes).listReports,
+		func(page *api.PageOf[queueBody]) []QueuedReport { return page.Body.Reports }, api.Operation{
+			ID: "listReports", Method: http.MethodGet, Path: "/reports", Summary: "List reports", Audit: api.NotAudited,
+		})
+	AdminBans = actions.DeclareList("GET /v1/moderation/bans", (*routes).listBans,
+		func(page *api.PageOf[bansBody]) []Ban { return page.Body.Bans }, api.Operation{
+			ID: "listBans", Method: http.MethodGet, Path: "/bans", Summary: "List mesh-wide bans", Audit: api.NotAudited,
+		})
+	AdminBan = actions.Declare("PUT /v1/moderation/bans/{user}", (*routes).ban, api.Operation{
+		ID: "banEverywhere", Method: http.MethodPut, Path: "/bans/{user}", Summary: "Ban a user from the mesh", Audit: api.AuditChange,
 		About: "Every node rejects all of the user's tokens. The user's sessions end, they leave every stage and queue, " +
 			"and live rooms that they host pass to a successor. Their scheduled rooms are cancelled, and their pins are removed. " +
 			"The user can read the reason.",
-		NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
-	}, func(ctx context.Context, in *banCall) (*api.EmptyResponse, error) {
-		body := cmp.Or(in.Body, &banBody{})
-		return &api.EmptyResponse{}, a.ban(ctx, in.User, body.Reason, body.Name)
+		Status: http.StatusNoContent, Errors: api.WriteErrors,
 	})
-	api.Register(a, api.Operation{
-		ID: "unbanEverywhere", Method: http.MethodDelete, Path: root + "/bans/{user}", Tag: tag, Summary: "Lift a mesh-wide ban",
-		NeedsToken: true, Status: http.StatusNoContent, Errors: append([]int{http.StatusNotFound}, api.WriteErrors...),
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
-	}, func(ctx context.Context, in *userCall) (*api.EmptyResponse, error) {
-		return &api.EmptyResponse{}, a.unban(ctx, in.User)
+	AdminUnban = actions.Declare("DELETE /v1/moderation/bans/{user}", (*routes).unban, api.Operation{
+		ID: "unbanEverywhere", Method: http.MethodDelete, Path: "/bans/{user}", Summary: "Lift a mesh-wide ban", Audit: api.AuditChange,
+		Status: http.StatusNoContent, Errors: append([]int{http.StatusNotFound}, api.WriteErrors...),
 	})
-	api.Register(a, api.Operation{
-		ID: "revoke", Method: http.MethodPost, Path: root + "/revocations", Tag: tag, Summary: "Revoke tokens",
-		About:      "Revokes one token by its jti, or all tokens of a user, on every node.",
-		NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
+)
+
+// register adds the routes that require a token with the scope "operator" (docs/adr/0006).
+func (a *routes) register() {
+	actions.Register(a, a)
+	feature.RegisterOperator(a, api.Operation{
+		ID: "revoke", Method: http.MethodPost, Path: "/revocations", Summary: "Revoke tokens", Audit: api.AuditChange,
+		About: "Revokes one token by its jti, or all tokens of a user, on every node.", Status: http.StatusNoContent, Errors: api.WriteErrors,
 	}, a.revoke)
-	api.Register(a, api.Operation{
-		ID: "removeProfile", Method: http.MethodDelete, Path: root + "/profiles/{user}", Tag: tag, Summary: "Delete a user's profile",
-		About: "Deletes only the name, avatar and bio, for moderation. See also deleteUser.", NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
-	}, func(ctx context.Context, in *userCall) (*api.EmptyResponse, error) {
-		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Action: "removeProfile", User: in.User}, a.cfg.People.Forget(ctx, api.ClaimsOf(ctx).User, in.User))
+	feature.RegisterOperator(a, api.Operation{
+		ID: "removeProfile", Method: http.MethodDelete, Path: "/profiles/{user}", Summary: "Delete a user's profile", Audit: api.AuditChange,
+		About: "Deletes only the name, avatar and bio, for moderation. See also deleteUser.", Status: http.StatusNoContent, Errors: api.WriteErrors,
+	}, func(ctx context.Context, in *UserCall) (*api.EmptyResponse, error) {
+		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{User: in.User}, a.cfg.People.Forget(ctx, api.ClaimsOf(ctx).User, in.User))
 	})
 	a.registerOperatorMesh()
 	a.registerOperatorRooms()
-	a.registerUsers()
-	a.registerAudit()
 	a.registerSpace()
-	a.registerBudgets()
 }
 
 // withState returns the open or the answered reports.
@@ -222,25 +219,26 @@ func nameInSummary(s control.Summary, u rotunda.UserID) string {
 	return ""
 }
 
-func (a *routes) listReports(ctx context.Context, in *queueCall) (*api.PageOf[queueBody], error) {
+func (a *routes) listReports(ctx context.Context, in *QueueCall) (*api.PageOf[queueBody], error) {
 	all, err := a.cfg.People.Reports.All(ctx)
 	if err != nil {
 		return nil, err
 	}
-	list := withState(all, in.State == "open")
+	list := withState(all, in.State != "answered")
 	sign, query := int64(1), map[string]string{"state": in.State}
 	if in.Order == "newest" {
 		slices.Reverse(list)
 		sign, query["order"] = -1, in.Order
 	}
+	urgentFirst := !api.FromAdminPort(ctx) // the command lists reports in the order of their arrival
 	place := func(r *report.Report) api.Place {
-		if r.Open() && r.Urgent() {
+		if urgentFirst && r.Open() && r.Urgent() {
 			return api.Place{Rank: sign*int64(r.Order) + math.MinInt64/2, ID: r.ID}
 		}
 		return api.Place{Rank: sign * int64(r.Order), ID: r.ID}
 	}
 	slices.SortStableFunc(list, func(x, y *report.Report) int { return cmp.Compare(place(x).Rank, place(y).Rank) })
-	some, next, err := api.Page(list, place, in.Cursor, in.Limit)
+	some, next, err := api.Page(list, place, in.Cursor, pageSize(in.Limit))
 	if err != nil {
 		return nil, err
 	}
@@ -254,8 +252,8 @@ func (a *routes) listReports(ctx context.Context, in *queueCall) (*api.PageOf[qu
 
 func (a *routes) listBans(ctx context.Context, in *api.PageCall) (*api.PageOf[bansBody], error) {
 	after, _, _ := api.ParseCursor(in.Cursor) // api.Page reports the error
-	bans := a.cfg.People.Bans(rotunda.UserID(after.ID), in.Limit+1)
-	some, next, err := api.Page(bans, func(b people.BannedUser) api.Place { return api.Place{ID: string(b.User)} }, in.Cursor, in.Limit)
+	bans := a.cfg.People.Bans(rotunda.UserID(after.ID), pageSize(in.Limit)+1)
+	some, next, err := api.Page(bans, func(b people.BannedUser) api.Place { return api.Place{ID: string(b.User)} }, in.Cursor, pageSize(in.Limit))
 	if err != nil {
 		return nil, err
 	}
@@ -279,35 +277,39 @@ func (a *routes) bansOf(ctx context.Context, bans []people.BannedUser) []Ban {
 // ban bans a user from the mesh and transfers the rooms that they host. Their sessions end because every node rejects
 // their tokens (people.Store.Changed), and RemoveBanned removes them, their pins and their scheduled rooms.
 // No room gets a ban of its own, which would outlast this one.
-// name applies if the user's name is not stored. A listener's name is lost when the ban ends their sessions.
-func (a *routes) ban(ctx context.Context, user rotunda.UserID, reason, name string) error {
-	by := api.ClaimsOf(ctx).User
-	if user == by {
-		return fmt.Errorf("you cannot ban yourself: %w", room.ErrInvalid)
+// The request's name applies if the user's name is not stored. A listener's name is lost when the ban ends their sessions.
+func (a *routes) ban(ctx context.Context, in *BanCall) (BanResult, error) {
+	user, by := in.User, api.ClaimsOf(ctx).User
+	body := cmp.Or(in.Body, &BanBody{})
+	if err := user.Valid(); err != nil {
+		return BanResult{}, fmt.Errorf("%w: %v", room.ErrInvalid, err)
 	}
-	err := a.cfg.People.Ban(ctx, by, user, reason) // first, because looking up the name may wait for the log
-	e := audit.Entry{Action: "banEverywhere", User: user, UserName: cmp.Or(a.nameOf(ctx, user), sanitize.Name(name)), Detail: reason}
-	if err := a.Audited(ctx, e, err); err != nil {
-		return err
+	if user == by {
+		return BanResult{}, fmt.Errorf("you cannot ban yourself: %w", room.ErrInvalid)
+	}
+	err := a.cfg.People.Ban(ctx, by, user, body.Reason) // first, because looking up the name may wait for the log
+	name := cmp.Or(a.nameOf(ctx, user), sanitize.Name(body.Name))
+	if err := a.Audited(ctx, audit.Entry{User: user, UserName: name, Detail: body.Reason}, err); err != nil {
+		return BanResult{}, err
 	}
 	for _, s := range a.cfg.Control.Directory.RoomsWith(user) {
 		if s.Host != user || s.State != room.Live {
 			continue
 		}
-		if _, err := a.cfg.Control.Do(ctx, s.ID, api.OperatorActor(), room.Remove{User: user, Reason: reason}); err != nil {
+		if _, err := a.cfg.Control.Do(ctx, s.ID, api.OperatorActor(), room.Remove{User: user, Reason: body.Reason}); err != nil {
 			a.cfg.Logger.Warn("failed to transfer a banned host's room; it continues until the host times out", "room", s.ID, "error", err)
 		}
 	}
-	return nil
+	return BanResult{User: user, Name: name, Banned: true}, nil
 }
 
-func (a *routes) unban(ctx context.Context, user rotunda.UserID) error {
-	e := audit.Entry{Action: "unbanEverywhere", User: user, UserName: a.nameOf(ctx, user)}
-	err := a.cfg.People.Unban(ctx, api.ClaimsOf(ctx).User, user)
-	if errors.Is(err, people.ErrUnknown) && a.cfg.People.Banned(user) {
-		return fmt.Errorf("the ban is an offline decision that the control log does not have yet: %w", people.ErrUnavailable)
+func (a *routes) unban(ctx context.Context, in *UserCall) (BanResult, error) {
+	result := BanResult{User: in.User, Name: a.nameOf(ctx, in.User)}
+	err := a.cfg.People.Unban(ctx, api.ClaimsOf(ctx).User, in.User)
+	if errors.Is(err, people.ErrUnknown) && a.cfg.People.Banned(in.User) {
+		return result, fmt.Errorf("the ban is an offline decision that the control log does not have yet: %w", people.ErrUnavailable)
 	}
-	return a.Audited(ctx, e, describeMissing(err, string(user)+" is not banned"))
+	return result, a.Audited(ctx, audit.Entry{User: in.User, UserName: result.Name}, describeMissing(err, string(in.User)+" is not banned"))
 }
 
 func (a *routes) revoke(ctx context.Context, in *api.BodyOf[revokeBody]) (*api.EmptyResponse, error) {
@@ -321,5 +323,5 @@ func (a *routes) revoke(ctx context.Context, in *api.BodyOf[revokeBody]) (*api.E
 	default:
 		err = a.cfg.People.Revoke(ctx, by, b.Token, *cmp.Or(b.Expires, &time.Time{}))
 	}
-	return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Action: "revoke", User: b.User, Target: b.Token}, err)
+	return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{User: b.User, Target: b.Token}, err)
 }

@@ -1,13 +1,14 @@
 package operator
 
 import (
-	"context"
 	"fmt"
+	"net/http"
 
 	"rotunda"
 	"rotunda/internal/problem"
 	"rotunda/internal/wait"
 	"rotunda/node/feature/operator/overview"
+	"rotunda/node/ops/admin"
 )
 
 // problemsMax and problemTextMax limit the problems of a peer, which may be an untrusted edge.
@@ -36,18 +37,18 @@ func truncate(kind problem.Kind, text string) (problem.Kind, string) {
 }
 
 // problems returns the problems of each node that has sent a report. It does not wait for the control log.
-func (c *collector) problems(ctx context.Context) (map[rotunda.NodeID][]problem.Problem, error) {
+func (c *collector) problems(r *http.Request, _ admin.None) (map[rotunda.NodeID][]problem.Problem, error) {
 	all, err := c.start()
 	if err != nil {
 		return nil, err
 	}
-	if !wait.Receive(ctx, all.reported) {
-		return nil, ctx.Err()
+	if !wait.Receive(r.Context(), all.reported) {
+		return nil, r.Context().Err()
 	}
 	byNode := map[rotunda.NodeID][]problem.Problem{}
-	for id, r := range all.reports {
+	for id, report := range all.reports {
 		if all.answers[id] == overview.Answered {
-			byNode[id] = nonNil(r.Problems)
+			byNode[id] = nonNil(report.Problems)
 		}
 	}
 	return byNode, nil

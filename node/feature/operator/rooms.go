@@ -18,6 +18,7 @@ import (
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
+	"rotunda/node/feature"
 	"rotunda/node/rooms/trace"
 )
 
@@ -77,26 +78,60 @@ type (
 		URL     string    `json:"url" format:"uri-reference" example:"/v1/operator/rooms/k3v9q7m2x4ab/listen.opus?ticket=eyJhbGciOiJFZERTQSIs" doc:"The room's audio as an Ogg Opus stream, relative to the responding node. It needs no headers, so an audio element can play it."`
 		Expires time.Time `json:"expires" example:"2026-11-23T12:10:00Z" doc:"Until when the URL can be opened. An open stream continues until the operator's token expires."`
 	}
+	// ReasonCall names a room, with an optional reason.
+	ReasonCall = api.RoomAnd[*api.ReasonBody]
+	// EndResult is the state of a room after an operator has ended it.
+	EndResult struct {
+		AlreadyEnded bool           `json:"alreadyEnded"`
+		Pending      bool           `json:"pending"` // the control log does not have the decision yet
+		Room         rotunda.RoomID `json:"room"`
+		State        room.Phase     `json:"state"`
+	}
+	// TakedownResult names the room whose replay was taken down.
+	TakedownResult struct {
+		Room rotunda.RoomID `json:"room"`
+	}
 	listenInCall struct {
 		Room   string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's ID."`
 		Ticket string `query:"ticket" doc:"The ticket from listenIn."`
 	}
 )
 
+// outside ends the description of each route that names a room. These routes are unguarded, because operators may enter private rooms.
+const outside = " For a room that is restricted to other regions, the response is an error of type elsewhere that lists the nodes to use."
+
+// The actions on rooms.
+var (
+	AdminRoomStats = actions.Declare("GET /v1/moderation/rooms/{room}/stats", (*routes).roomStats, api.Operation{
+		ID: "getRoomStats", Method: http.MethodGet, Path: "/rooms/{room}/stats", Summary: "Get a room's audience statistics", Audit: api.NotAudited,
+		About: "Returns the peak, the attendance and the waits of any room, including a private or ended one, in the format of `rotunda rooms stats --json`." + outside,
+		Guard: api.Unguarded, Errors: unavailable(),
+	})
+	AdminEndRoom = actions.Declare("POST /v1/moderation/rooms/{room}/end", (*routes).endRoom, api.Operation{
+		ID: "endRoomAsOperator", Method: http.MethodPost, Path: "/rooms/{room}/end", Summary: "End any room", Audit: api.AuditChange.As("endRoom"),
+		About: "Also works while the control log is unavailable." + outside,
+		Guard: api.Unguarded, Status: http.StatusNoContent, Errors: unavailable(http.StatusGatewayTimeout),
+	})
+	AdminTakeDown = actions.Declare("POST /v1/moderation/rooms/{room}/takedown", (*routes).takeDown, api.Operation{
+		ID: "takeDownReplay", Method: http.MethodPost, Path: "/rooms/{room}/takedown", Summary: "Take a replay down", Audit: api.AuditChange,
+		About: "Permanently deletes the recording of an ended room, and records the reason in the audit log." + outside,
+		Guard: api.Unguarded, Status: http.StatusNoContent, Errors: unavailable(http.StatusConflict, http.StatusGatewayTimeout),
+	})
+)
+
 func (a *routes) registerOperatorRooms() {
-	const outside = " For a room that is restricted to other regions, the response is an error of type elsewhere that lists the nodes to use."
-	registerConsole(a, api.Operation{
+	feature.RegisterOperator(a, api.Operation{
 		ID: "listLiveRooms", Method: http.MethodGet, Path: "/rooms", Summary: "List all live rooms",
 		About: "Includes unlisted and private rooms. Rooms that are restricted to other regions appear without their details.",
-		Edge:  api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
+		Audit: api.NotAudited, Errors: unavailable(),
 	}, a.listLiveRooms)
-	registerConsole(a, api.Operation{
+	feature.RegisterOperator(a, api.Operation{
 		ID: "traceRoom", Method: http.MethodGet, Path: "/rooms/{room}/trace", Summary: "Trace a room",
 		About: "Returns the paths of the room's audio, with delay and loss at each hop, in the format of `rotunda trace --json`. The room's " +
 			"listeners is the count that the room shows. A node's listeners counts sessions, including those of speakers and bots. " +
 			"The response also has the room's host, description, startsAt, repeat and cancelled; owner, if another user than the host owns the " +
 			"room or its replay; and recorded, which is true if the room has ended and still has a recording." + outside,
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
+		Audit: api.NotAudited, Guard: api.Unguarded, Errors: unavailable(),
 	}, func(ctx context.Context, in *api.RoomCall) (*api.BodyOf[any], error) {
 		s, err := a.Enter(ctx, rotunda.RoomID(in.Room))
 		if err != nil {
@@ -108,20 +143,11 @@ func (a *routes) registerOperatorRooms() {
 		path, err := a.host.Rooms.Trace(ctx, s.ID)
 		return &api.BodyOf[any]{Body: a.roomTrace(s, path)}, err
 	})
-	registerConsole(a, api.Operation{
-		ID: "getRoomStats", Method: http.MethodGet, Path: "/rooms/{room}/stats", Summary: "Get a room's audience statistics",
-		About: "Returns the peak, the attendance and the waits of any room, including a private or ended one, in the format of `rotunda rooms stats --json`." + outside,
-		Edge:  api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
-	}, func(ctx context.Context, in *api.RoomCall) (*api.BodyOf[RoomStats], error) {
-		stats, err := a.roomStats(ctx, rotunda.RoomID(in.Room))
-		return &api.BodyOf[RoomStats]{Body: stats}, err
-	})
-	registerConsole(a, api.Operation{
+	feature.RegisterOperator(a, api.Operation{
 		ID: "listenIn", Method: http.MethodPost, Path: "/rooms/{room}/listen", Summary: "Listen to a room", Status: http.StatusCreated,
 		About: "Returns the URL of the room's audio, even if the room is private or locked. The operator counts as a listener, but does " +
 			"not appear among the participants. The request is recorded in the audit log." + outside,
-		Errors: []int{http.StatusConflict},
-		Edge:   api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
+		Audit: api.AuditChange, Guard: api.Unguarded, Errors: unavailable(http.StatusConflict),
 	}, a.listenIn)
 	api.RegisterStream(a, api.Operation{
 		ID: "streamListenIn", Method: http.MethodGet, Path: "/v1/operator/rooms/{room}/listen.opus", Tag: "Operator", Summary: "Stream a room to an operator",
@@ -129,21 +155,6 @@ func (a *routes) registerOperatorRooms() {
 		Responses: map[int]api.Content{http.StatusOK: {Description: "The audio stream.", Types: []string{"audio/ogg"}, Binary: true}},
 		Edge:      api.Redirect, Tokens: api.NoTokens, Audit: api.NotAudited, Guard: api.Unguarded,
 	}, a.streamListenIn)
-	registerConsole(a, api.Operation{
-		ID: "endRoomAsOperator", Method: http.MethodPost, Path: "/rooms/{room}/end", Summary: "End any room", Status: http.StatusNoContent,
-		About: "Also works while the control log is unavailable." + outside, Errors: []int{http.StatusGatewayTimeout},
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange.As("endRoom"),
-	}, func(ctx context.Context, in *api.RoomAnd[*api.ReasonBody]) (*api.EmptyResponse, error) {
-		return &api.EmptyResponse{}, a.endRoom(ctx, rotunda.RoomID(in.Room), in.Body.Text())
-	})
-	registerConsole(a, api.Operation{
-		ID: "takeDownReplay", Method: http.MethodPost, Path: "/rooms/{room}/takedown", Summary: "Take a replay down", Status: http.StatusNoContent,
-		About:  "Permanently deletes the recording of an ended room, and records the reason in the audit log." + outside,
-		Errors: []int{http.StatusConflict, http.StatusGatewayTimeout},
-		Edge:   api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
-	}, func(ctx context.Context, in *api.RoomAnd[*api.ReasonBody]) (*api.EmptyResponse, error) {
-		return &api.EmptyResponse{}, a.takeDown(ctx, rotunda.RoomID(in.Room), in.Body.Text())
-	})
 }
 
 func (a *routes) roomTrace(s *room.State, path trace.Room) roomTrace {
@@ -164,19 +175,20 @@ func (a *routes) recorded(s room.Summary) bool {
 	return s.Recorded && !s.RecordingExpired(a.cfg.Now(), a.Offers().RecordingKeep())
 }
 
-func (a *routes) takeDown(ctx context.Context, id rotunda.RoomID, reason string) error {
-	s, err := a.Enter(ctx, id)
+func (a *routes) takeDown(ctx context.Context, in *ReasonCall) (TakedownResult, error) {
+	s, err := a.Enter(ctx, rotunda.RoomID(in.Room))
 	if err != nil {
-		return err
+		return TakedownResult{}, err
 	}
-	if reason, err = sanitize.Line(reason, people.ReasonMax); err != nil {
-		return fmt.Errorf("reason: %w: %w", room.ErrInvalid, err)
+	reason, err := sanitize.Line(in.Body.Text(), people.ReasonMax)
+	if err != nil {
+		return TakedownResult{}, fmt.Errorf("reason: %w: %w", room.ErrInvalid, err)
 	}
 	if s.Recording.Since.IsZero() {
-		return fmt.Errorf("%w: the room has no recording", api.ErrNothingKept)
+		return TakedownResult{}, fmt.Errorf("%w: the room has no recording", api.ErrNothingKept)
 	}
-	_, err = a.cfg.Control.Do(ctx, id, api.OperatorActor(), room.DeleteRecording{})
-	return a.Audited(ctx, audit.Entry{Action: "takeDownReplay", Room: id, Detail: reason}, err)
+	_, err = a.cfg.Control.Do(ctx, s.ID, api.OperatorActor(), room.DeleteRecording{})
+	return TakedownResult{Room: s.ID}, a.Audited(ctx, audit.Entry{Room: s.ID, Detail: reason}, err)
 }
 
 func (a *routes) listLiveRooms(ctx context.Context, in *liveRoomsCall) (*api.PageOf[liveRoomsBody], error) {
@@ -240,14 +252,17 @@ func (a *routes) liveRooms(ctx context.Context, search string) []*liveRoom {
 	return all
 }
 
-func (a *routes) endRoom(ctx context.Context, id rotunda.RoomID, reason string) error {
-	if _, err := a.Enter(ctx, id); err != nil {
-		return err
+func (a *routes) endRoom(ctx context.Context, in *ReasonCall) (EndResult, error) {
+	s, err := a.Enter(ctx, rotunda.RoomID(in.Room))
+	if err != nil {
+		return EndResult{}, err
 	}
-	cmd := api.EndCommand(a.cfg.Presence, id, reason)
+	result := EndResult{Room: s.ID, State: room.Ended, AlreadyEnded: s.Phase == room.Ended || a.cfg.Control.EndPending(s.ID)}
+	cmd := api.EndCommand(a.cfg.Presence, s.ID, in.Body.Text())
 	cmd.Operator = true
-	_, err := a.cfg.Control.Do(ctx, id, api.OperatorActor(), cmd)
-	return a.Audited(ctx, api.CommandEntry("endRoom", id, cmd), err)
+	_, err = a.cfg.Control.Do(ctx, s.ID, api.OperatorActor(), cmd)
+	result.Pending = a.cfg.Control.EndPending(s.ID)
+	return result, a.Audited(ctx, api.CommandEntry("endRoom", s.ID, cmd), err)
 }
 
 func (a *routes) listenIn(ctx context.Context, in *api.RoomCall) (*api.BodyOf[listenTicket], error) {

@@ -8,16 +8,15 @@ import (
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/internal/wait"
+	"rotunda/node/feature"
 	"rotunda/node/ops/logadmin"
 )
 
 func (a *routes) registerSpace() {
 	measuring := make(chan struct{}, 1) // a semaphore, because each request reads the whole log
-	api.Register(a, api.Operation{
-		ID: "getLogSpace", Method: http.MethodGet, Path: "/v1/operator/log/space", Tag: "Operator", Summary: "Show what fills the control log",
-		About:      "Reads the whole log, which takes several seconds for each gigabyte.",
-		NeedsToken: true, Errors: []int{http.StatusServiceUnavailable},
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
+	feature.RegisterOperator(a, api.Operation{
+		ID: "getLogSpace", Method: http.MethodGet, Path: "/log/space", Summary: "Show what fills the control log", Audit: api.NotAudited,
+		About: "Reads the whole log, which takes several seconds for each gigabyte.", Errors: unavailable(),
 	}, func(ctx context.Context, _ *struct{}) (*api.BodyOf[logadmin.Space], error) {
 		if !wait.Send(ctx, measuring, struct{}{}) {
 			return nil, ctx.Err()

@@ -25,7 +25,8 @@ type RoomStats struct {
 	Waits room.Waits `json:"waits" doc:"How many listeners have waited for a place."`
 }
 
-func (a *routes) roomStats(ctx context.Context, id rotunda.RoomID) (RoomStats, error) {
+func (a *routes) roomStats(ctx context.Context, in *api.RoomCall) (RoomStats, error) {
+	id := rotunda.RoomID(in.Room)
 	s, err := a.Enter(ctx, id)
 	if err != nil {
 		return RoomStats{}, err

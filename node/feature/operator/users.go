@@ -3,6 +3,7 @@ package operator
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -28,7 +29,8 @@ const (
 )
 
 type (
-	usersCall struct {
+	// UsersCall is a search for users.
+	UsersCall struct {
 		Search string `query:"q" required:"true" minLength:"1" maxLength:"256" example:"eve" doc:"A user ID, or a part of a display name."`
 	}
 	// KnownUser is a user as operators see them.
@@ -44,24 +46,20 @@ type (
 	}
 )
 
-func (a *routes) registerUsers() {
-	registerConsole(a, api.Operation{
-		ID: "findUsers", Method: http.MethodGet, Path: "/users", Summary: "Find users by name",
-		About: "Searches the profiles, the participants of live rooms, and the users who are named in room lists, reports or the audit log. " +
-			"It omits hidden listeners who have no profile, and rooms that are restricted to regions.",
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
-	}, func(ctx context.Context, in *usersCall) (*api.BodyOf[usersBody], error) {
-		return &api.BodyOf[usersBody]{Body: a.findUsers(ctx, strings.TrimSpace(in.Search))}, nil
+// The actions on users.
+var (
+	AdminUsers = actions.DeclareList("GET /v1/moderation/users", (*routes).findUsers,
+		func(found *api.BodyOf[usersBody]) []KnownUser { return found.Body.Users }, api.Operation{
+			ID: "findUsers", Method: http.MethodGet, Path: "/users", Summary: "Find users by name", Audit: api.NotAudited, Errors: unavailable(),
+			About: "Searches the profiles, the participants of live rooms, and the users who are named in room lists, reports or the audit log. " +
+				"It omits hidden listeners who have no profile, and rooms that are restricted to regions.",
+		})
+	AdminDeleteUser = actions.Declare("DELETE /v1/moderation/users/{user}", (*routes).deleteUser, api.Operation{
+		ID: "deleteUser", Method: http.MethodDelete, Path: "/users/{user}", Summary: "Delete a user", Audit: api.AuditChange,
+		About:  "Does the same as the user's own DELETE /v1/profile. It cannot be undone, and does not lift a ban.",
+		Status: http.StatusNoContent, Errors: api.WriteErrors,
 	})
-	api.Register(a, api.Operation{
-		ID: "deleteUser", Method: http.MethodDelete, Path: "/v1/operator/users/{user}", Tag: "Operator", Summary: "Delete a user",
-		About:      "Does the same as the user's own DELETE /v1/profile. It cannot be undone, and does not lift a ban.",
-		NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
-	}, func(ctx context.Context, in *userCall) (*api.EmptyResponse, error) {
-		return &api.EmptyResponse{}, a.deleteUser(ctx, in.User)
-	})
-}
+)
 
 // known returns a user as operators see them, or the zero value if there is no user.
 func (a *routes) known(u rotunda.UserID, name string) KnownUser {
@@ -72,8 +70,15 @@ func (a *routes) known(u rotunda.UserID, name string) KnownUser {
 }
 
 // deleteUser deletes a user. The entry in the audit log has no name, because it would outlast the deletion.
-func (a *routes) deleteUser(ctx context.Context, user rotunda.UserID) error {
-	return a.Audited(ctx, audit.Entry{Action: "deleteUser", User: user}, a.DeleteUser(ctx, api.ClaimsOf(ctx).User, user))
+func (a *routes) deleteUser(ctx context.Context, in *UserCall) (KnownUser, error) {
+	if err := in.User.Valid(); err != nil {
+		return KnownUser{}, fmt.Errorf("%w: %v", room.ErrInvalid, err)
+	}
+	var known KnownUser
+	if api.FromAdminPort(ctx) { // the API has no response, so it need not search for the name
+		known = a.known(in.User, a.nameOf(ctx, in.User))
+	}
+	return known, a.Audited(ctx, audit.Entry{User: in.User}, a.DeleteUser(ctx, api.ClaimsOf(ctx).User, in.User))
 }
 
 // userSearch collects the users who match a text. It is safe for concurrent use.
@@ -111,7 +116,8 @@ func (s *userSearch) ranked() []KnownUser {
 	})
 }
 
-func (a *routes) findUsers(ctx context.Context, text string) usersBody {
+func (a *routes) findUsers(ctx context.Context, in *UsersCall) (*api.BodyOf[usersBody], error) {
+	text := strings.TrimSpace(in.Search)
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
 	search, rooms := &userSearch{text: text, key: sanitize.SearchKey(text), found: map[rotunda.UserID]KnownUser{}}, a.cfg.Control.Directory.List("")
@@ -139,7 +145,7 @@ func (a *routes) findUsers(ctx context.Context, text string) usersBody {
 	for i, u := range out.Users {
 		out.Users[i].Banned = a.cfg.People.Banned(u.User)
 	}
-	return out
+	return &api.BodyOf[usersBody]{Body: out}, nil
 }
 
 // searchRoom offers the participants of a live room. It returns an error if some may be missing.

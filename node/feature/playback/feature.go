@@ -70,7 +70,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 		Reload: s.reload, Run: s.run, Provides: feature.Listening(s),
 	}
 	if !h.Edge {
-		f.Admin = s.adminHandlers()
+		f.Admin = actions.Handlers(s)
 	}
 	return f, nil
 }

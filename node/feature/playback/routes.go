@@ -10,7 +10,9 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/room"
+	"rotunda/node/feature"
 	"rotunda/node/feature/playback/quality"
+	"rotunda/node/ops/admin"
 )
 
 type (
@@ -37,10 +39,21 @@ type (
 
 		Overloaded bool `json:"overloaded,omitempty" doc:"Whether this node was overloaded in the last 30 s, which makes its speakers' connections look poor."`
 	}
-	sessionCall struct {
+	// SessionCall names a listener's session.
+	SessionCall struct {
 		Code string `path:"code" maxLength:"32" example:"K7QM-2X9F" doc:"The code that the listener has copied."`
 	}
 )
+
+var actions = feature.Actions[*service]{Spec: admin.Spec{
+	NeedsStart: true, Status: admin.Statuses(http.StatusNotFound, map[error]int{errCode: http.StatusBadRequest}),
+}}
+
+// AdminSession is the route of the command "rotunda trace CODE".
+var AdminSession = actions.Declare("GET /v1/sessions/{code}", (*service).find, api.Operation{
+	ID: "getListenerSession", Method: http.MethodGet, Path: "/sessions/{code}", Summary: "Find a listener's session", Audit: api.NotAudited,
+	About: "Asks every node for the session's playback reports of the last day.", Errors: []int{http.StatusNotFound, http.StatusServiceUnavailable},
+})
 
 // routes serves the feature's part of the API.
 type routes struct {
@@ -84,15 +97,7 @@ func (s *service) register(r *api.Router) {
 		NeedsToken: true, Rate: api.NewLimiter(api.Rate{PerSecond: 0.2, Burst: 10}), Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditRead,
 	}, a.summary)
-	api.Register(r, api.Operation{
-		ID: "getListenerSession", Method: http.MethodGet, Path: "/v1/operator/sessions/{code}", Tag: "Operator", Summary: "Find a listener's session",
-		About:      "Asks every node for the session's playback reports of the last day.",
-		NeedsToken: true, Guard: api.Unguarded, Errors: []int{http.StatusNotFound, http.StatusServiceUnavailable},
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
-	}, func(ctx context.Context, in *sessionCall) (*api.BodyOf[quality.ListenerSession], error) {
-		found, err := s.find(ctx, in.Code)
-		return &api.BodyOf[quality.ListenerSession]{Body: found}, err
-	})
+	actions.Register(r, s)
 }
 
 func (a *routes) report(ctx context.Context, from sender, r quality.Report) (*api.BodyOf[playbackVerdict], error) {
@@ -174,8 +179,8 @@ func (a *routes) summary(ctx context.Context, in *api.RoomCall) (*api.BodyOf[qua
 }
 
 // find asks every node for a session.
-func (s *service) find(ctx context.Context, text string) (quality.ListenerSession, error) {
-	code, ok := quality.ParseCode(text)
+func (s *service) find(ctx context.Context, in *SessionCall) (quality.ListenerSession, error) {
+	code, ok := quality.ParseCode(in.Code)
 	if !ok {
 		return quality.ListenerSession{}, errCode
 	}

@@ -7,6 +7,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
+	"rotunda/node/feature"
 )
 
 type (
@@ -31,11 +32,9 @@ type (
 )
 
 func (a *routes) registerOperator() {
-	api.Register(a, api.Operation{
-		ID: "listRecordings", Method: http.MethodGet, Path: "/v1/operator/recordings", Tag: "Operator", Summary: "List recordings and their copies",
-		About:      "Asks every node and the bucket, so it can take several seconds.",
-		NeedsToken: true, Errors: []int{http.StatusServiceUnavailable},
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
+	feature.RegisterOperator(a, api.Operation{
+		ID: "listRecordings", Method: http.MethodGet, Path: "/recordings", Summary: "List recordings and their copies", Audit: api.NotAudited,
+		About: "Asks every node and the bucket, so it can take several seconds.", Errors: []int{http.StatusServiceUnavailable},
 	}, a.listStoredRecordings)
 }
 

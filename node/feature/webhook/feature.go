@@ -22,7 +22,7 @@ func Feature() feature.Definition {
 	}}
 }
 
-func remoteRoutes(r *api.Router) { new(Hooks).extension().Routes(r) }
+func remoteRoutes(r *api.Router) { new(routes).extension().Routes(r) }
 
 func open(h *feature.Host) (feature.Feature, error) {
 	hooks := New(Config{
@@ -30,9 +30,10 @@ func open(h *feature.Host) (feature.Feature, error) {
 		Jobs: h.Jobs, Now: h.Mesh.Now,
 		Network: h.Env.Network, Proxy: h.Env.Network.Proxy, Encode: feed.Message, Dependencies: h.Dependencies, Metrics: h.Metrics, Logger: h.Logger,
 	})
+	a := &routes{hooks: hooks}
 	return feature.Feature{
-		API:         hooks.extension(),
-		Admin:       hooks.adminHandlers(h.AuditAdmin),
+		API:         a.extension(),
+		Admin:       actions.Handlers(a),
 		Streams:     map[rotunda.RoomID]control.RepairFunc{Stream: hooks.Repair},
 		AutoStreams: []rotunda.RoomID{Stream},
 		Pending:     hooks.DeliveryPending,
@@ -72,9 +73,9 @@ func failing(endpoints []Status) []feature.Problem {
 //go:embed openapi.json
 var callbacks []byte
 
-func (h *Hooks) extension() api.Extension {
+func (a *routes) extension() api.Extension {
 	return api.Extension{
-		Routes:    func(r *api.Router) { (&routes{r, h}).register() },
+		Routes:    a.register,
 		Callbacks: callbacks,
 		Problems: []api.ProblemType{
 			{Status: http.StatusForbidden, Type: "webhooks-off", Title: "Webhooks are disabled on this node", Before: "pictures-off"},

@@ -1,16 +1,20 @@
 package webhook
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/audit"
+	"rotunda/control/delivery"
 	"rotunda/internal/weburl"
+	"rotunda/node/feature"
+	"rotunda/node/ops/admin"
 )
 
-// routes serves the feature's part of the API.
+// routes serves the feature's part of the API. Router is set when the API is created.
 type routes struct {
 	*api.Router
 	hooks *Hooks
@@ -28,37 +32,61 @@ type (
 	endpointsBody struct {
 		Webhooks []Status `json:"webhooks" nullable:"false" doc:"The endpoints, sorted by ID."`
 	}
-	endpointCall struct {
+	// EndpointCall names an endpoint.
+	EndpointCall struct {
 		ID string `path:"id" maxLength:"64" pattern:"^[a-z0-9]+$" example:"a7h2k9m4p3v8x" doc:"The endpoint's id."`
 	}
-	againBody struct {
+	// AgainBody holds the arguments of Hooks.Replay.
+	AgainBody struct {
 		Room  rotunda.RoomID `json:"room,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_-]*$" example:"k3v9q7m2x4ab" doc:"The room whose events to resend. If omitted, only pending messages are retried, immediately."`
 		After uint64         `json:"after,omitempty" example:"16" doc:"Resend the events after this sequence number. Defaults to all events."`
 	}
-	replayCall struct {
+	// ReplayCall is a request to resend messages.
+	ReplayCall struct {
 		ID   string `path:"id" maxLength:"64" pattern:"^[a-z0-9]+$" example:"a7h2k9m4p3v8x" doc:"The endpoint's id."`
-		Body *againBody
+		Body *AgainBody
+	}
+	// ReplayResult is the response of AdminReplay.
+	ReplayResult struct {
+		OK bool `json:"ok"`
 	}
 )
 
-// register registers the operations that manage webhook endpoints.
-func (a *routes) register() {
-	const tag, root = "Operator", "/v1/operator/webhooks"
-	missing := append([]int{http.StatusNotFound}, api.WriteErrors...)
-	api.Register(a, api.Operation{
-		ID: "listWebhooks", Method: http.MethodGet, Path: root, Tag: tag, Summary: "List webhook endpoints", NeedsToken: true,
-		About: "Lists the endpoints from this node's configuration and those created through the API, with any delivery errors.",
-		Edge:  api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
-	}, func(context.Context, *struct{}) (*api.BodyOf[endpointsBody], error) {
-		return &api.BodyOf[endpointsBody]{Body: endpointsBody{Webhooks: a.hooks.List()}}, nil
+var actions = feature.Actions[*routes]{Spec: admin.Spec{Status: admin.Statuses(http.StatusInternalServerError, map[error]int{
+	ErrUnknownEndpoint: http.StatusNotFound, delivery.ErrUnavailable: http.StatusServiceUnavailable, delivery.ErrUnknownOutcome: http.StatusServiceUnavailable,
+})}}
+
+// endpointErrors are the error statuses of a route that changes an endpoint.
+var endpointErrors = append([]int{http.StatusNotFound}, api.WriteErrors...)
+
+// The routes of the command "rotunda webhooks".
+var (
+	AdminList = actions.DeclareList("GET /v1/webhooks", (*routes).list,
+		func(list *api.BodyOf[endpointsBody]) []Status { return list.Body.Webhooks }, api.Operation{
+			ID: "listWebhooks", Method: http.MethodGet, Path: "/webhooks", Summary: "List webhook endpoints", Audit: api.NotAudited,
+			About: "Lists the endpoints from this node's configuration and those created through the API, with any delivery errors.",
+		})
+	AdminTest = actions.Declare("POST /v1/webhooks/{id}/test", (*routes).test, api.Operation{
+		ID: "testWebhook", Method: http.MethodPost, Path: "/webhooks/{id}/test", Summary: "Send a test message", Audit: api.AuditChange,
+		About: "Sends one signed message of type test from this node, without retries.", Errors: []int{http.StatusNotFound},
 	})
-	api.Register(a, api.Operation{
-		ID: "addWebhook", Method: http.MethodPost, Path: root, Tag: tag, Summary: "Create a webhook endpoint", NeedsToken: true,
+	AdminReplay = actions.Declare("POST /v1/webhooks/{id}/replay", (*routes).replay, api.Operation{
+		ID: "replayWebhook", Method: http.MethodPost, Path: "/webhooks/{id}/replay", Summary: "Retry pending messages or replay a room's events",
+		About: "Also works for an endpoint that has responded with 410. Resent messages keep their IDs.",
+		Audit: api.AuditChange, Status: http.StatusNoContent, Errors: endpointErrors,
+	})
+)
+
+// register registers the operations that manage webhook endpoints.
+func (a *routes) register(r *api.Router) {
+	a.Router = r
+	actions.Register(a, a)
+	feature.RegisterOperator(a, api.Operation{
+		ID: "addWebhook", Method: http.MethodPost, Path: "/webhooks", Summary: "Create a webhook endpoint", Audit: api.AuditChange,
 		About: "Sends future room events to the endpoint, following Standard Webhooks 1.0. The bodies are the same as in " +
 			"followAllRooms. Rooms that are restricted to regions are excluded; to receive their events, add the endpoint to the " +
 			"configuration of nodes in those regions.",
 		Status: http.StatusCreated, Errors: api.WriteErrors,
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *api.BodyOf[endpointBody]) (*api.BodyOf[endpointMade], error) {
 		id, secret, err := a.hooks.Create(ctx, api.ClaimsOf(ctx).User, in.Body.URL, in.Body.Events)
 		if a.Audited(ctx, audit.Entry{Target: id, Detail: weburl.Origin(in.Body.URL)}, err) != nil {
@@ -66,50 +94,36 @@ func (a *routes) register() {
 		}
 		return &api.BodyOf[endpointMade]{Body: endpointMade{ID: id, Secret: secret}}, nil
 	})
-	api.Register(a, api.Operation{
-		ID: "removeWebhook", Method: http.MethodDelete, Path: root + "/{id}", Tag: tag, Summary: "Delete a webhook endpoint", NeedsToken: true,
-		Status: http.StatusNoContent, Errors: append([]int{http.StatusConflict}, missing...),
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
-	}, func(ctx context.Context, in *endpointCall) (*api.EmptyResponse, error) {
+	feature.RegisterOperator(a, api.Operation{
+		ID: "removeWebhook", Method: http.MethodDelete, Path: "/webhooks/{id}", Summary: "Delete a webhook endpoint", Audit: api.AuditChange,
+		Status: http.StatusNoContent, Errors: endpointErrors,
+	}, func(ctx context.Context, in *EndpointCall) (*api.EmptyResponse, error) {
 		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Target: in.ID}, a.hooks.Remove(ctx, in.ID))
 	})
-	api.Register(a, api.Operation{
-		ID: "renewWebhookSecret", Method: http.MethodPost, Path: root + "/{id}/secret", Tag: tag, Summary: "Rotate an endpoint's secret", NeedsToken: true,
+	feature.RegisterOperator(a, api.Operation{
+		ID: "renewWebhookSecret", Method: http.MethodPost, Path: "/webhooks/{id}/secret", Summary: "Rotate an endpoint's secret", Audit: api.AuditChange,
 		About:  "Messages are signed with both the new and the previous secret until the next rotation.",
-		Status: http.StatusCreated, Errors: append([]int{http.StatusConflict}, missing...),
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
-	}, func(ctx context.Context, in *endpointCall) (*api.BodyOf[endpointMade], error) {
+		Status: http.StatusCreated, Errors: endpointErrors,
+	}, func(ctx context.Context, in *EndpointCall) (*api.BodyOf[endpointMade], error) {
 		secret, err := a.hooks.RotateSecret(ctx, in.ID)
 		if a.Audited(ctx, audit.Entry{Target: in.ID}, err) != nil {
 			return nil, err
 		}
 		return &api.BodyOf[endpointMade]{Body: endpointMade{ID: in.ID, Secret: secret}}, nil
 	})
-	a.registerDelivery(root, missing)
 }
 
-func (a *routes) registerDelivery(root string, missing []int) {
-	const tag = "Operator"
-	api.Register(a, api.Operation{
-		ID: "testWebhook", Method: http.MethodPost, Path: root + "/{id}/test", Tag: tag, Summary: "Send a test message", NeedsToken: true,
-		About: "Sends one signed message of type test from this node, without retries.", Errors: []int{http.StatusNotFound},
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
-	}, func(ctx context.Context, in *endpointCall) (*api.BodyOf[Tried], error) {
-		tried, err := a.hooks.Test(ctx, in.ID)
-		if a.Audited(ctx, audit.Entry{Target: in.ID}, err) != nil {
-			return nil, err
-		}
-		return &api.BodyOf[Tried]{Body: tried}, nil
-	})
-	api.Register(a, api.Operation{
-		ID: "replayWebhook", Method: http.MethodPost, Path: root + "/{id}/replay", Tag: tag, Summary: "Retry pending messages or replay a room's events",
-		About: "Also works for an endpoint that has responded with 410. Resent messages keep their IDs.", NeedsToken: true, Status: http.StatusNoContent, Errors: missing,
-		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
-	}, func(ctx context.Context, in *replayCall) (*api.EmptyResponse, error) {
-		b := againBody{}
-		if in.Body != nil {
-			b = *in.Body
-		}
-		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Target: in.ID, Room: b.Room}, a.hooks.Replay(ctx, in.ID, b.Room, b.After))
-	})
+func (a *routes) list(context.Context, *admin.None) (*api.BodyOf[endpointsBody], error) {
+	return &api.BodyOf[endpointsBody]{Body: endpointsBody{Webhooks: a.hooks.List()}}, nil
+}
+
+func (a *routes) test(ctx context.Context, in *EndpointCall) (Tried, error) {
+	tried, err := a.hooks.Test(ctx, in.ID)
+	return tried, a.Audited(ctx, audit.Entry{Target: in.ID}, err)
+}
+
+func (a *routes) replay(ctx context.Context, in *ReplayCall) (ReplayResult, error) {
+	b := cmp.Or(in.Body, &AgainBody{})
+	err := a.hooks.Replay(ctx, in.ID, b.Room, b.After)
+	return ReplayResult{OK: true}, a.Audited(ctx, audit.Entry{Target: in.ID, Room: b.Room}, err)
 }

@@ -53,9 +53,9 @@ func TestAdminPort(t *testing.T) {
 		}
 
 		// The client escapes path values, sends queries, and returns the handler's error.
-		meshtest.CallAdmin(core, operator.AdminBan.At(string(guest.User)), operator.ReasonRequest{Reason: "Spam."})
+		meshtest.CallAdmin(core, operator.AdminBan, operator.BanCall{User: guest.User, Body: &operator.BanBody{Reason: "Spam."}})
 		for user, want := range map[string]int{string(guest.User): 1, "a&b": 0} {
-			if got := meshtest.CallAdmin(core, operator.AdminAudit, operator.AuditQuery{User: user}); len(got) != want {
+			if got := meshtest.CallAdmin(core, operator.AdminAudit, operator.AuditCall{User: user}); len(got) != want {
 				t.Errorf("the audit log of %s: got %v, want %d entries", user, got, want)
 			}
 		}
@@ -110,14 +110,14 @@ func TestAdminPortKnowsItsCallers(t *testing.T) {
 		callers := map[string]admin.Client{hash: client(key, false), otherHash: client(otherKey, true), "uid:0": client("revoked", true)}
 		for _, c := range callers {
 			// These are a route of a feature and one of the core.
-			_, banErr := operator.AdminBan.At("eve").Call(t.Context(), c, operator.ReasonRequest{})
+			_, banErr := operator.AdminBan.Call(t.Context(), c, operator.BanCall{User: "eve"})
 			_, linkErr := admin.CreateHostLink.Call(t.Context(), c, hostlink.Request{Host: rand.Text(), Life: "1h"})
 			if err := errors.Join(banErr, linkErr); err != nil {
 				t.Fatal(err)
 			}
 		}
 		for by, want := range map[string]int{hash: 2, otherHash[:19]: 2, "uid:0": 2, "admin-port": 6} {
-			if got := meshtest.CallAdmin(m.Nth(0), operator.AdminAudit, operator.AuditQuery{By: by}); len(got) != want {
+			if got := meshtest.CallAdmin(m.Nth(0), operator.AdminAudit, operator.AuditCall{By: by}); len(got) != want {
 				t.Errorf("the actions of %s: got %+v, want %d", by, got, want)
 			}
 		}

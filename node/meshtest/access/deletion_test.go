@@ -19,7 +19,6 @@ import (
 	"rotunda/node"
 	"rotunda/node/feature/operator"
 	"rotunda/node/meshtest"
-	"rotunda/node/ops/admin"
 )
 
 // readBriefly returns a response, or the first two seconds of a stream.
@@ -156,7 +155,9 @@ func TestEveryWayToDeleteAUserIsTheSame(t *testing.T) {
 			"api": func(u *meshtest.User) {
 				n.Operator("olga").Expect(http.StatusNoContent, "DELETE", "/v1/operator/users/"+u.ID(), "")
 			},
-			"command": func(u *meshtest.User) { meshtest.CallAdmin(n, operator.AdminDeleteUser.At(u.ID()), admin.None{}) },
+			"command": func(u *meshtest.User) {
+				meshtest.CallAdmin(n, operator.AdminDeleteUser, operator.UserCall{User: u.User})
+			},
 		} {
 			claims := token.Claims{User: id, Name: "Marker"}
 			u, otherDevice := n.SignIn(claims), m.Nth(1).SignIn(claims)

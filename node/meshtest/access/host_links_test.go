@@ -97,7 +97,7 @@ func TestHostsArePeople(t *testing.T) {
 		wantLinkState(t, n, first, "revoked")
 		wantLinkState(t, n, second, "revoked")
 
-		meshtest.CallAdmin(n, operator.AdminDeleteUser.At(string(first.User)), admin.None{})
+		meshtest.CallAdmin(n, operator.AdminDeleteUser, operator.UserCall{User: first.User})
 		if got := meshtest.CallAdmin(n, admin.Hosts, admin.None{}); len(got) > 0 {
 			t.Errorf("a deleted host is listed: %+v", got)
 		}
@@ -114,7 +114,7 @@ func TestHostLinkStates(t *testing.T) {
 		short, _ := inviteHost(t, n, "Ada", "1m")
 		banned, _ := inviteHost(t, n, "Eve", "1h")
 		old, _ := inviteHost(t, n, "李雷", "2160h")
-		meshtest.CallAdmin(n, operator.AdminBan.At(string(banned.User)), operator.ReasonRequest{})
+		meshtest.CallAdmin(n, operator.AdminBan, operator.BanCall{User: banned.User})
 		time.Sleep(2 * time.Minute)
 		wantLinkState(t, n, short, "expired")
 		wantLinkState(t, n, banned, "banned")

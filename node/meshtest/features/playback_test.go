@@ -20,7 +20,6 @@ import (
 	"rotunda/node/feature/playback"
 	"rotunda/node/feature/playback/quality"
 	"rotunda/node/meshtest"
-	"rotunda/node/ops/admin"
 )
 
 const reportPeriod = 15 * time.Second
@@ -85,7 +84,7 @@ func TestPlaybackVerdictNamesTheCause(t *testing.T) {
 		bob.Expect(http.StatusForbidden, "GET", api.RoomPath(id, "/playback"), "")
 		ada.EndRoom(id)
 		time.Sleep(10 * time.Minute)
-		s := meshtest.CallAdmin(m.Node("eu-west"), playback.AdminSession.At("k7qm2x9f"), admin.None{})
+		s := meshtest.CallAdmin(m.Node("eu-west"), playback.AdminSession, playback.SessionCall{Code: "k7qm2x9f"})
 		if len(s.Problems) != 3 || s.Problems[2].Cause != quality.Cascade || s.Room != id || s.Stays[0].Node != edge.ID {
 			t.Errorf("the session is %+v", s)
 		}

@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"reflect"
 	"strings"
 	"time"
 )
@@ -43,8 +42,7 @@ func (route Route[In, Out]) Call(ctx context.Context, c Client, in In) (out Out,
 // Decode decodes a body that Raw has returned.
 func (route Route[In, Out]) Decode(c Client, body []byte) (out Out, err error) {
 	if _, ignored := any(out).(None); !ignored && json.Unmarshal(body, &out) != nil {
-		path, _ := route.path() // Raw has checked it
-		err = fmt.Errorf("%s%s did not return JSON, so it may not be a Rotunda node", c.Base, path)
+		err = fmt.Errorf("%s%s did not return JSON, so it may not be a Rotunda node", c.Base, route.Path())
 	}
 	return out, err
 }
@@ -94,21 +92,24 @@ func (route Route[In, Out]) Open(ctx context.Context, c Client, in In) (*http.Re
 }
 
 func (route Route[In, Out]) request(ctx context.Context, base string, in In) (*http.Request, error) {
-	path, err := route.path()
+	p := parts{values: route.values, body: in}
+	if hasParameters[In]() {
+		p = splitParameters(in)
+	}
+	path, err := route.path(p.values)
 	if err != nil {
 		return nil, err
 	}
+	if len(p.query) > 0 {
+		path += "?" + p.query.Encode()
+	}
 	var body io.Reader
-	switch in := any(in).(type) {
-	case None:
+	switch value := p.body.(type) {
+	case nil, None:
 	case io.Reader:
-		body = in
+		body = value
 	default:
-		if route.Method() == http.MethodGet {
-			path += queryOf(in)
-			break
-		}
-		data, err := json.Marshal(in)
+		data, err := json.Marshal(value)
 		if err != nil {
 			return nil, err
 		}
@@ -121,9 +122,9 @@ func (route Route[In, Out]) request(ctx context.Context, base string, in In) (*h
 	return req, err
 }
 
-// path returns the route's path with the values of At.
-func (route Route[In, Out]) path() (string, error) {
-	segments, values := strings.Split(route.Path(), "/"), route.values
+// path returns the route's path with values for its wildcards.
+func (route Route[In, Out]) path(values []string) (string, error) {
+	segments := strings.Split(route.Path(), "/")
 	if want := strings.Count(route.Path(), "{"); len(values) != want {
 		return "", fmt.Errorf("%s needs %d path values, but has %d", route.Pattern, want, len(values))
 	}
@@ -133,18 +134,4 @@ func (route Route[In, Out]) path() (string, error) {
 		}
 	}
 	return strings.Join(segments, "/"), nil
-}
-
-// queryOf returns the fields of a struct that are not empty as a query with its question mark, or "" if there are none.
-func queryOf(in any) string {
-	query := url.Values{}
-	for field, value := range reflect.ValueOf(in).Fields() {
-		if value.String() != "" {
-			query.Set(field.Tag.Get("query"), value.String())
-		}
-	}
-	if len(query) == 0 {
-		return ""
-	}
-	return "?" + query.Encode()
 }

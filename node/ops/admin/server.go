@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"reflect"
 	"slices"
 
 	"rotunda/control/audit"
@@ -53,16 +52,15 @@ func (route Route[In, Out]) Handle(handle func(*http.Request, In) (Out, error)) 
 }
 
 func (route Route[In, Out]) decode(w http.ResponseWriter, r *http.Request) (in In, err error) {
-	if _, empty := any(in).(None); empty {
+	var body any = &in
+	if hasParameters[In]() {
+		body = readParameters(r, &in)
+	}
+	switch body.(type) {
+	case nil, *None:
 		return in, nil
 	}
-	if route.Method() == http.MethodGet {
-		for field, value := range reflect.ValueOf(&in).Elem().Fields() {
-			value.SetString(r.URL.Query().Get(field.Tag.Get("query")))
-		}
-		return in, nil
-	}
-	err = json.NewDecoder(http.MaxBytesReader(w, r.Body, cmp.Or(route.BodyMax, bodyMax))).Decode(&in)
+	err = json.NewDecoder(http.MaxBytesReader(w, r.Body, cmp.Or(route.BodyMax, bodyMax))).Decode(body)
 	if route.BodyOptional && errors.Is(err, io.EOF) {
 		err = nil
 	}

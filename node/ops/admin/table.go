@@ -1,8 +1,8 @@
 // Package admin is the admin port: its table of routes, the server's adapter and the client.
 //
 // A Route declares a method, a path and the types of the request and the response. The server binds a handler to it, and the client calls it.
-// routes.go lists the routes of the core with their handlers. A feature adds its own to the same table with Declare, and returns their handlers
-// in feature.Feature.Admin.
+// routes.go lists the routes of the core with their handlers. A feature adds its own to the same table with Declare or feature.Actions, and returns
+// their handlers in feature.Feature.Admin.
 //
 // Anyone may call the monitoring routes, and Callers decides who may call the others. Commands and nodes of different releases talk to each
 // other, so routes must stay compatible.
@@ -55,8 +55,8 @@ func (s Spec) Path() string {
 
 // Route is a route with a request of type In and a response of type Out.
 //
-// Both are JSON, with these exceptions. The In of a GET route is a struct of strings, whose "query" tags name the query parameters.
-// An In of io.Reader is sent as it is. See also None and Stream.
+// Both are JSON, with these exceptions. An In that starts with a "path" or "query" tag describes the whole request, as in the public API: such
+// fields are parameters, and the optional field Body is JSON. An In of io.Reader is sent as it is. See also None and Stream.
 type Route[In, Out any] struct {
 	Spec
 	values []string // of the path's wildcards

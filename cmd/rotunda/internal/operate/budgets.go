@@ -40,7 +40,7 @@ func newBudgetsReset(t *cli.Terminal) *cobra.Command {
 		Args:  cli.Arguments(1, "specify one budget; `rotunda budgets` lists them"),
 	}
 	return t.NodeCommand(c, func(ctx context.Context, n cli.Node, args []string) error {
-		return n.Show(ctx, operator.AdminResetBudget.At(args[0]), admin.None{}, func(s budget.Status) error {
+		return n.Show(ctx, operator.AdminResetBudget, operator.BudgetCall{Budget: budget.Name(args[0])}, func(s budget.Status) error {
 			_, err := fmt.Fprintf(t.Out, "reset the budget %s\n", s.Name)
 			return err
 		})

@@ -15,9 +15,9 @@ import (
 	"rotunda"
 	"rotunda/client/console"
 	"rotunda/cmd/rotunda/internal/cli"
+	"rotunda/control/api"
 	"rotunda/control/audit"
 	"rotunda/node/feature/operator"
-	"rotunda/node/ops/admin"
 )
 
 func init() { register(newReports, newBans, newAudit) }
@@ -89,9 +89,9 @@ func newReportsList(t *cli.Terminal) *cobra.Command {
 			return []string{r.ID, timestamp(r.At), from, subjectOf(r), named(r.Title, r.Room), brief(strings.TrimSuffix(r.Reason+": "+r.Note, ": "))}
 		}
 		if !*answered {
-			return n.List(ctx, operator.AdminReports, operator.ReportsQuery{}, "There are no open reports.", header, row)
+			return n.List(ctx, operator.AdminReports, operator.QueueCall{}, "There are no open reports.", header, row)
 		}
-		query, header := operator.ReportsQuery{State: "answered"}, append(header, "ANSWERED BY", "ANSWER")
+		query, header := operator.QueueCall{State: "answered"}, append(header, "ANSWERED BY", "ANSWER")
 		return n.List(ctx, operator.AdminReports, query, "There are no answered reports.", header, func(r operator.QueuedReport) []string {
 			return append(row(r), named(r.AnsweredByName, r.AnsweredBy), brief(r.Answer))
 		})
@@ -108,8 +108,8 @@ func newReportsAnswer(t *cli.Terminal) *cobra.Command {
 		Args: cli.Arguments(math.MaxInt, "specify a report ID; `rotunda reports` lists them"),
 	}
 	return t.NodeCommand(c, func(ctx context.Context, n cli.Node, args []string) error {
-		request := operator.AnswerRequest{Answer: strings.Join(args[1:], " ")}
-		return n.Show(ctx, operator.AdminAnswer.At(args[0]), request, func(r operator.QueuedReport) error {
+		request := operator.AckCall{Report: args[0], Body: &operator.AckBody{Answer: strings.Join(args[1:], " ")}}
+		return n.Show(ctx, operator.AdminAnswer, request, func(r operator.QueuedReport) error {
 			_, err := fmt.Fprintf(t.Out, "answered the report from %s about %s\n", named(r.ByName, r.By), subjectOf(r))
 			if old := r.Replaced; old != nil {
 				fmt.Fprintf(t.Err, "warning: this replaced the answer of %s: %q\n", named(old.ByName, old.By), old.Answer)
@@ -136,7 +136,7 @@ func newBansList(t *cli.Terminal) *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List the banned users"}
 	return t.NodeCommand(c, func(ctx context.Context, n cli.Node, _ []string) error {
 		header := []string{"USER", "NAME", "TIME", "BY", "REASON"}
-		return n.List(ctx, operator.AdminBans, admin.None{}, "There are no bans.", header, func(b operator.Ban) []string {
+		return n.List(ctx, operator.AdminBans, api.PageCall{}, "There are no bans.", header, func(b operator.Ban) []string {
 			return []string{string(b.User), cmp.Or(b.Name, "-"), timestamp(b.At), named(b.ByName, b.By), brief(b.Reason)}
 		})
 	})
@@ -146,7 +146,8 @@ func newBansAdd(t *cli.Terminal) *cobra.Command {
 	c := &cobra.Command{Use: "add USER", Short: "Ban a user from the mesh", Args: requireUserID}
 	reason := c.Flags().String("reason", "", "reason for the ban, which the user sees; at most 280 characters")
 	return t.NodeCommand(c, func(ctx context.Context, n cli.Node, args []string) error {
-		return n.Show(ctx, operator.AdminBan.At(args[0]), operator.ReasonRequest{Reason: *reason}, func(b operator.BanResult) error {
+		request := operator.BanCall{User: rotunda.UserID(args[0]), Body: &operator.BanBody{Reason: *reason}}
+		return n.Show(ctx, operator.AdminBan, request, func(b operator.BanResult) error {
 			_, err := fmt.Fprintf(t.Out, "banned %s\n", named(b.Name, b.User))
 			if b.Name == "" {
 				fmt.Fprintf(t.Err, "warning: no name is known for %[1]s. If the ID is mistyped, run `rotunda bans lift %[1]s`.\n", b.User)
@@ -159,7 +160,7 @@ func newBansAdd(t *cli.Terminal) *cobra.Command {
 func newBansLift(t *cli.Terminal) *cobra.Command {
 	c := &cobra.Command{Use: "lift USER", Short: "Lift a user's ban", Args: requireUserID}
 	return t.NodeCommand(c, func(ctx context.Context, n cli.Node, args []string) error {
-		return n.Show(ctx, operator.AdminUnban.At(args[0]), admin.None{}, func(b operator.BanResult) error {
+		return n.Show(ctx, operator.AdminUnban, operator.UserCall{User: rotunda.UserID(args[0])}, func(b operator.BanResult) error {
 			_, err := fmt.Fprintf(t.Out, "lifted the ban of %s\n", named(b.Name, b.User))
 			return err
 		})
@@ -192,7 +193,7 @@ func newRoomsTakedown(t *cli.Terminal) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return n.Show(ctx, operator.AdminTakeDown.At(string(id)), operator.ReasonRequest{Reason: *reason}, func(operator.TakedownResult) error {
+		return n.Show(ctx, operator.AdminTakeDown, operator.ReasonCall{Room: string(id), Body: &api.ReasonBody{Reason: *reason}}, func(operator.TakedownResult) error {
 			_, err := fmt.Fprintf(t.Out, "deleted the replay of %s\n", id)
 			return err
 		})
@@ -216,7 +217,7 @@ The command also works while the control log is unavailable.
 		if err != nil {
 			return err
 		}
-		return n.Show(ctx, operator.AdminEndRoom.At(string(id)), operator.ReasonRequest{Reason: *reason}, func(r operator.EndResult) error {
+		return n.Show(ctx, operator.AdminEndRoom, operator.ReasonCall{Room: string(id), Body: &api.ReasonBody{Reason: *reason}}, func(r operator.EndResult) error {
 			if r.Pending {
 				fmt.Fprintln(t.Err, "The control log is unavailable. The end is in effect, and is written to the log when it returns.")
 			}
@@ -258,7 +259,7 @@ the local user, or with the caller's address and the beginning of the key's entr
 	user := c.Flags().String("user", "", "list only the actions that affect this user")
 	limit := c.Flags().Uint("limit", 50, "maximum number of entries, or 0 for all")
 	return t.NodeCommand(c, func(ctx context.Context, n cli.Node, _ []string) error {
-		query := operator.AuditQuery{By: *by, User: *user, Limit: fmt.Sprint(*limit)}
+		query := operator.AuditCall{By: *by, User: *user, Limit: int(*limit)}
 		if *room != "" {
 			id, err := roomArgument(*room)
 			if err != nil {

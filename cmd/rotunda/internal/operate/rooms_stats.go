@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda/cmd/rotunda/internal/cli"
+	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/node/feature/operator"
-	"rotunda/node/ops/admin"
 )
 
 func newRoomsStats(t *cli.Terminal) *cobra.Command {
@@ -31,7 +31,7 @@ attended and reacted are estimates.
 		if err != nil {
 			return err
 		}
-		return n.Show(ctx, operator.AdminRoomStats.At(string(id)), admin.None{}, func(s operator.RoomStats) error {
+		return n.Show(ctx, operator.AdminRoomStats, api.RoomCall{Room: string(id)}, func(s operator.RoomStats) error {
 			return t.PrintTable(statsRows(s))
 		})
 	})

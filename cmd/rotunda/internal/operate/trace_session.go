@@ -13,7 +13,7 @@ import (
 
 // traceSession prints the listener's session that has a code.
 func traceSession(ctx context.Context, t *cli.Terminal, addr, code string, asJSON bool) error {
-	s, err := cli.Get(ctx, addr, playback.AdminSession.At(code))
+	s, err := cli.Call(ctx, addr, playback.AdminSession, playback.SessionCall{Code: code})
 	if err != nil {
 		return err
 	}

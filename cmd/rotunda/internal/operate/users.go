@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rotunda"
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/node/feature/operator"
 	"rotunda/node/ops/admin"
@@ -28,7 +29,7 @@ func newUsersFind(t *cli.Terminal) *cobra.Command {
 	c := &cobra.Command{Use: "find NAME", Short: "List up to 20 users whose name contains a text", Args: cli.OneArgument}
 	return t.NodeCommand(c, func(ctx context.Context, n cli.Node, args []string) error {
 		header := []string{"USER", "NAME", "IN ROOM"}
-		return n.List(ctx, operator.AdminUsers, operator.UsersQuery{Search: args[0]}, "No user was found.", header, func(u operator.KnownUser) []string {
+		return n.List(ctx, operator.AdminUsers, operator.UsersCall{Search: args[0]}, "No user was found.", header, func(u operator.KnownUser) []string {
 			return []string{string(u.User), cmp.Or(u.Name, "-"), brief(u.RoomTitle)}
 		})
 	})
@@ -48,7 +49,7 @@ unpublishes their replays and cancels their scheduled rooms.`,
 		if !*yes {
 			return cli.Usagef("a deletion cannot be undone; check the ID with `rotunda users find %s`, and add --yes", args[0])
 		}
-		return n.Show(ctx, operator.AdminDeleteUser.At(args[0]), admin.None{}, func(u operator.KnownUser) error {
+		return n.Show(ctx, operator.AdminDeleteUser, operator.UserCall{User: rotunda.UserID(args[0])}, func(u operator.KnownUser) error {
 			if u.Name == "" {
 				fmt.Fprintf(t.Err, "warning: no name was known for %s. Check that the ID is not mistyped.\n", u.User)
 			}

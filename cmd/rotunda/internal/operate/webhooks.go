@@ -12,7 +12,6 @@ import (
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/control/delivery"
 	"rotunda/node/feature/webhook"
-	"rotunda/node/ops/admin"
 )
 
 func init() { register(newWebhooks) }
@@ -74,7 +73,7 @@ func newWebhooksTest(t *cli.Terminal) *cobra.Command {
 func testWebhook(ctx context.Context, addr, id string) (webhook.Tried, error) {
 	ctx, cancel := context.WithTimeout(ctx, delivery.ResponseTimeout+15*time.Second)
 	defer cancel()
-	return cli.Await(ctx, addr, webhook.AdminTest.At(id), admin.None{})
+	return cli.Await(ctx, addr, webhook.AdminTest, webhook.EndpointCall{ID: id})
 }
 
 func newWebhooksReplay(t *cli.Terminal) *cobra.Command {
@@ -95,8 +94,8 @@ the room's full state instead.
 			if of == "" && after > 0 {
 				return cli.Usagef("--after requires --room")
 			}
-			request := webhook.ReplayRequest{Room: rotunda.RoomID(of), After: after}
-			if _, err := cli.Await(c.Context(), addr, webhook.AdminReplay.At(args[0]), request); err != nil {
+			request := webhook.ReplayCall{ID: args[0], Body: &webhook.AgainBody{Room: rotunda.RoomID(of), After: after}}
+			if _, err := cli.Await(c.Context(), addr, webhook.AdminReplay, request); err != nil {
 				return err
 			}
 			fmt.Fprintln(t.Out, "delivery starts within a second; run `rotunda webhooks list` to see its progress")
