@@ -191,6 +191,5 @@ func (m *Mesh) greet(port relay.Port, now time.Time) {
 	defer m.mu.Unlock()
 	if l := m.ports[port]; l != nil {
 		m.resendFloods(l.Peer.ID, now)
-		m.do(m.core.Greeted(port))
 	}
 }

@@ -297,15 +297,10 @@ func (m *Mesh) send(l *link.Link, msg wire.Message) {
 	if l == nil {
 		return
 	}
-	switch msg.(type) {
-	case wire.Subscribe:
+	if _, ok := msg.(wire.Subscribe); ok {
 		l.SetBusy(true)
 		l.Probe() // if the link is idle, its peer may have died unnoticed
 		m.rerank()
-	case wire.Resume:
-		if !l.Greeted() {
-			return // it is sent after the peer's hello
-		}
 	}
 	l.Control(msg)
 }

@@ -255,16 +255,6 @@ func (c *Core) resume(u *upstream, from rotunda.Seq) {
 	}
 }
 
-// Greeted says that the peer at port p has said which messages it takes: a Resume before that was for nothing.
-func (c *Core) Greeted(p Port) []Action {
-	for _, o := range sortedOuts(c.ups, p) {
-		if u := c.ups[o]; u.resume { // a frame may have been faster than the greeting
-			c.send(p, wire.Resume{Alias: o.Alias, From: u.from})
-		}
-	}
-	return c.take()
-}
-
 // broke removes the pull u, which has failed at node and is no longer in the index, from its stream. u.old replaces u, unless
 // another pull uses the same hop or u.old is retired. A retired pull's next hop may be draining. Subscribers that no pull can
 // serve within their hops are notified, and the local subscriber is asked for other paths.

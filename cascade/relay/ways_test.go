@@ -173,7 +173,6 @@ func TestResume(t *testing.T) {
 	c.want("much too old", c.receive(3, wire.Resume{Alias: 5, From: 3}), "3<-frames of 5 from 3; 1<-resume 1 from 3")
 	c.want("too often", c.receive(3, wire.Resume{Alias: 5, From: 1}), "")
 	c.want("unknown", c.receive(3, wire.Resume{Alias: 6, From: 1}), "")
-	c.want("late greeting", c.Greeted(1), "1<-resume 1 from 3")
 }
 
 func again(c table, from rotunda.Seq) []rotunda.Seq {
