@@ -38,12 +38,7 @@ func (m *premixer) run(ctx context.Context) {
 	progress := map[rotunda.RoomID]segment.Ticks{} // for each room, the time from which spans still need mixing
 	tick := time.NewTicker(premixEvery)
 	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for wait.Receive(ctx, tick.C) {
 		next := map[rotunda.RoomID]segment.Ticks{}
 		for _, t := range m.recorders.all() {
 			room, err := m.catalog.room(ctx, t.id)

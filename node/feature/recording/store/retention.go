@@ -10,6 +10,7 @@ import (
 
 	"rotunda"
 	"rotunda/internal/jobstatus"
+	"rotunda/internal/wait"
 )
 
 // Reason is a recorded cause for deleting audio.
@@ -39,13 +40,7 @@ type eraser struct {
 func (e *eraser) followRecorders(ctx context.Context) {
 	retry := time.NewTicker(compareEvery)
 	defer retry.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-e.recorders.observing:
-		case <-retry.C:
-		}
+	for wait.Either(ctx, e.recorders.observing, retry.C) {
 		e.applyObserved()
 	}
 }
