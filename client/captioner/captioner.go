@@ -89,12 +89,10 @@ func (c *captioner) prepare(ctx context.Context) (err error) {
 		return fmt.Errorf("room %s has already ended", v.ID)
 	}
 	var settings struct{ Language string }
-	switch err := c.client.Call(ctx, http.MethodGet, api.RoomPath(v.ID, "/captions/settings"), nil, &settings); {
-	case api.HasStatus(err, http.StatusNotFound):
-		return fmt.Errorf("%s does not support captions: upgrade it, or use another node", c.At.Base)
-	case err != nil:
+	if err := c.client.Call(ctx, http.MethodGet, api.RoomPath(v.ID, "/captions/settings"), nil, &settings); err != nil {
 		return fmt.Errorf("cannot caption room %s: %w", v.ID, err)
-	case c.Language == "" && settings.Language != caption.Undetermined:
+	}
+	if c.Language == "" && settings.Language != caption.Undetermined {
 		c.Language = settings.Language
 	}
 	if _, onStage := v.Participants[c.client.User]; onStage {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"rotunda"
@@ -88,9 +87,6 @@ func (p *Probe) replaceRoom(ctx context.Context, base string) (err error) {
 	var v room.View
 	details := map[string]string{"title": "Rotunda probe", "visibility": "unlisted"}
 	if err := host.At(base).Call(ctx, http.MethodPost, "/v1/rooms", details, &v); err != nil {
-		if strings.Contains(err.Error(), "visibility: unexpected property") {
-			return fmt.Errorf("%s runs a release without unlisted rooms: upgrade at least one node", base)
-		}
 		return fmt.Errorf("open a room: %w", err)
 	}
 	previous := p.room
