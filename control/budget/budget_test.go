@@ -90,7 +90,7 @@ func TestLedger(t *testing.T) {
 	})
 }
 
-// The rows of release 0.4.0 refuse nobody, and stay for its nodes until their period ends. Those nodes delete only lower keys.
+// The rows of release 0.4.0 refuse nobody, and the first sweep deletes them.
 func TestRowsOfTheLastRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table, ada := new(eventlog.MemoryTable), Caller{User: "ada"}
@@ -103,7 +103,7 @@ func TestRowsOfTheLastRelease(t *testing.T) {
 		l.Charge(ada, 100<<20)
 		time.Sleep(sweepEvery + time.Second)
 		rows, err := table.Scan(t.Context(), "", "", 10)
-		if e := l.Refusal(ada, Audience); e != nil || len(rows) != 2 || string(rows[0].Value) != "1073741824" || rows[1].Key < "99999/" {
+		if e := l.Refusal(ada, Audience); e != nil || len(rows) != 1 || rows[0].Key == old.Key {
 			t.Errorf("refusal %v, rows %v, %v", e, rows, err)
 		}
 		time.Sleep(Period)

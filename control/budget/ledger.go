@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -24,11 +23,11 @@ import (
 // watches the rows:
 //
 //	level/<name>                 a level as JSON
-//	<period, 5 digits>/<caller>  a total of release 0.4.0; not read, because it is mostly fixed costs
+//	<period, 5 digits>/<caller>  a total of release 0.4.0, which is only deleted
 const (
 	// Stream names the table of the ledger. The stream itself has no entries.
 	Stream rotunda.RoomID = "_budgets"
-	// prefix sorts after the periods, so that release 0.4.0 does not delete these rows.
+	// prefix sorts after the rows of release 0.4.0.
 	prefix = "level/"
 
 	flushAt = 64 << 10
@@ -274,17 +273,16 @@ func (l *Ledger) adopt(n Name, v level, flushed int64) {
 	}
 }
 
-// sweep deletes the rows of refilled budgets, and those of the periods of release 0.4.0 that have ended.
+// sweep deletes the rows of refilled budgets, and those of release 0.4.0.
 func (l *Ledger) sweep(ctx context.Context) error {
 	l.mu.Lock()
 	limits := l.limits
 	l.mu.Unlock()
 	now := l.now()
-	period := fmt.Sprintf("%05d/", now.Unix()/int64(Period/time.Second))
 	return eventlog.ScanAll(ctx, l.table, "", eventlog.RowsMax, func(rows []eventlog.Row) error {
 		var u eventlog.Update
 		for _, r := range rows {
-			if r.Key < period || strings.HasPrefix(r.Key, prefix) && levelOf(r).add(now, limits.of(nameOf(r.Key)), 0).Used == 0 {
+			if r.Key < prefix || strings.HasPrefix(r.Key, prefix) && levelOf(r).add(now, limits.of(nameOf(r.Key)), 0).Used == 0 {
 				u.If, u.Delete = append(u.If, r), append(u.Delete, r.Key)
 			}
 		}
