@@ -46,11 +46,6 @@ func newLocalKeys() (*Keys, error) {
 	return &Keys{Keyring: ring, Signer: signer}, errors.Join(err1, err2)
 }
 
-// honours reports whether a connection that was opened with c may continue. The claims in an earlier release's edge ticket name no key.
-func (k *Keys) honours(c token.Claims) bool {
-	return c.KeyID == "" || slices.Contains(k.honoured, c.KeyID)
-}
-
 // derivedSigner returns the signer of download tokens and listening tickets.
 func (k *Keys) derivedSigner() *token.Signer { return cmp.Or(k.Signer, k.local.Signer) }
 
@@ -64,7 +59,7 @@ func (a *Router) SetKeys(keyring *token.Keyring, signer *token.Signer) error {
 		return err
 	}
 	a.keys.Store(k)
-	a.cfg.Access.SetTrust(func(c token.Claims) bool { return a.keys.Load().honours(c) })
+	a.cfg.Access.SetTrust(func(c token.Claims) bool { return slices.Contains(a.keys.Load().honoured, c.KeyID) })
 	return nil
 }
 
