@@ -129,7 +129,7 @@ func TestBelow(t *testing.T) {
 		t.Errorf("next timeout %v, want none", next.Sub(start))
 	}
 
-	a.All = false // an older node takes the stream
+	a.All = false // a subscriber has not sent its hello yet
 	c.Asked(at(3000), stream, ask.Around{}, out(9), q(79, 1000))
 	want(t, "own alone", c.Part(at(3001), 3, relay.Out{}, []byte("me"), true), "answer 9 down=false id=79 false me")
 

@@ -84,7 +84,7 @@ func (s *socket) protect(p *protection, from, to netip.AddrPort) {
 	s.protecting.Store(int32(len(s.byAddress)))
 }
 
-// protectionOf returns the protection of a packet, or nil. Handshakes have none, because the peer may have restarted with an older release.
+// protectionOf returns the protection of a packet, or nil. Handshakes have none, because the peer may have restarted and forgotten the token.
 func (s *socket) protectionOf(packet []byte, to net.Addr) *protection {
 	if s.protecting.Load() == 0 || len(packet) < protectedMin || packet[0]&0x80 != 0 {
 		return nil

@@ -8,7 +8,7 @@ import (
 )
 
 // edgeOID identifies the extension that marks an edge's certificate. It is in the arc of unregistered identifiers (ITU-T
-// X.667). The extension is critical, so etcd and older releases, which do not know it, reject the certificate.
+// X.667). The extension is critical, so etcd, which does not know it, rejects the certificate.
 var edgeOID = asn1.ObjectIdentifier{2, 25, 1917924325, 1}
 
 // EdgeExtension returns the extension that makes a node an edge.

@@ -71,8 +71,8 @@
 // A name is one octet of length and that many octets; a payload goes on to the end of the message and is not for the
 // cascade to understand. The hops of a subscribe are the nodes after the receiver, the origin last; without any, the
 // receiver is the origin itself. Gone goes the other way: the alias's stream does not come (any more) because of the node
-// named. A part travels towards the stream's origin and a total away from it, and each replaces the previous one. Peers of
-// revision 8 use up and down instead. An ask goes up to the origin, which asks all who take the stream, and those ask theirs;
+// named. A part travels towards the stream's origin and a total away from it, and each replaces the previous one.
+// An ask goes up to the origin, which asks all who take the stream, and those ask theirs;
 // each hands up one answer for all below it, and the origin's goes down to who asked, over the nodes that the ask came by.
 // Ids are those of the asking end of the link; an answer goes the way back of its ask. A node that is asked in a round that it
 // knows, by another way, has nothing more to say.

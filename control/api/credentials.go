@@ -16,7 +16,7 @@ import (
 )
 
 // WithdrawalPrefix is the prefix of a withdrawal token, which has the form "withdraw.USER.KEY" and lets a user withdraw
-// consent to a recording. The token is not a JWT, so other routes and older nodes reject it.
+// consent to a recording. The token is not a JWT, so other routes reject it.
 const WithdrawalPrefix = "withdraw."
 
 // errWithdrawalOnly is returned when a withdrawal token is used on any other route.

@@ -1,7 +1,7 @@
 // Package audit records the actions of operators in the control log, where every node can read them.
 //
 // The entries are the stream [Stream]. Each record is an [Entry] in JSON, and a snapshot is a gzipped JSON array of
-// entries. Only the newest [EntriesMax] entries are kept. Nodes of older versions ignore the stream.
+// entries. Only the newest [EntriesMax] entries are kept.
 //
 // Invariant: once [Log.Record] has succeeded, the entry is in the control log or on this node's disk. In the second
 // case it is also sent to the other nodes, and is appended when the control log returns. A Log is safe for concurrent

@@ -23,7 +23,7 @@ type ControlNode struct {
 // controlMax limits the number of control nodes, because every write waits for a majority of them.
 const controlMax = 7
 
-// VotersWanted returns log.voters or its default. WithDefaults leaves the key unset, because earlier releases reject it.
+// VotersWanted returns log.voters or its default. WithDefaults leaves the key unset, because surplus voters are removed only if it is set.
 func (l Log) VotersWanted() int { return cmp.Or(l.Voters, 3) }
 
 func (c *Config) checkLog(k *checker) {

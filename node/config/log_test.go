@@ -63,6 +63,6 @@ func TestVoters(t *testing.T) {
 		}
 	}
 	if text, err := (Config{Log: Log{Grow: true}}).WithDefaults().YAML(); err != nil || strings.Contains(string(text), "voters") {
-		t.Errorf("the default is written out, which earlier releases reject: %v\n%s", err, text)
+		t.Errorf("the default is written out, so surplus voters would be removed: %v\n%s", err, text)
 	}
 }

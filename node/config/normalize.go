@@ -4,7 +4,7 @@ import (
 	"strings"
 )
 
-// normalize rewrites values that have several spellings into the one that earlier releases read too. It does not
+// normalize rewrites values that have several spellings into the canonical one, which the other packages expect. It does not
 // change oidc.issuer, oidc.redirect_url or the URLs of webhooks, which other systems compare byte by byte.
 func (c *Config) normalize() {
 	for _, s := range []*string{

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Release 0.6.0 reads the stored values too, so they must be in their canonical form.
+// Other packages compare the values as they are, so they must be in their canonical form.
 func TestStoredSpellings(t *testing.T) {
 	for given, want := range map[string]string{
 		"recording.keep=30 days": "30d", "rooms.keep=1 Year": "1y", "backup.every=1 hour 30 minutes": "1h30m", "rooms.keep=2 weeks": "2w",

@@ -9,7 +9,7 @@ import (
 )
 
 // AudienceDownload is the aud claim of a download token, which grants access to the audio files of one room's
-// recording. Check rejects such a token because of its audience, and so do older versions.
+// recording. Check rejects such a token because of its audience.
 const AudienceDownload = "rotunda:download"
 
 // ViaUser is the value of Claims.Via for a holder whom the room admitted by user ID or as a signed-in user.

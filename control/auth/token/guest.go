@@ -15,7 +15,7 @@ import (
 )
 
 // A GuestUse is the aud claim of a token that carries a guest's identity but is not a bearer token. Check rejects such
-// a token because of its audience, and so do older versions.
+// a token because of its audience.
 type GuestUse string
 
 const (

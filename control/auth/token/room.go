@@ -11,7 +11,7 @@ import (
 )
 
 // AudienceRoom is the aud claim of a room token, which a client presents to edges in place of its ordinary token. It has the
-// rights of the ordinary token, but only in the room that its claim "only" names. Check rejects it, and so do older versions.
+// rights of the ordinary token, but only in the room that its claim "only" names. Check rejects it.
 const AudienceRoom = "rotunda:room"
 
 // MintForRoom signs a room token with the claims of an ordinary token. It drops the scopes that reach beyond one room.

@@ -206,7 +206,7 @@ type cdnReply struct {
 	browserTTL     time.Duration
 }
 
-// ignores reports whether the response comes from an origin that does not know a kind of check, as during a rolling upgrade.
+// ignores reports whether the response comes from an origin that does not know a kind of check, such as a node of 0.9.0.
 func (r cdnReply) ignores(kind string) bool {
 	return r.status == http.StatusOK && strings.HasPrefix(r.body, checkBody) && !strings.Contains(r.body, kind) && !strings.Contains(r.body, plainCheck)
 }

@@ -19,7 +19,7 @@ import (
 const (
 	// scanEvery is how often a node looks for tasks.
 	scanEvery = 500 * time.Millisecond
-	// standbyWait is how long the other nodes leave a new task to its preferred node, which may run an older version.
+	// standbyWait is how long the other nodes leave a new task to its preferred node.
 	standbyWait = 10 * time.Second
 	// retryEvery is the interval between a node's attempts at one task.
 	retryEvery = 2 * time.Second

@@ -22,7 +22,7 @@ const (
 	// after an upgrade from a version without the event.
 	readyWindow = 24 * time.Hour
 	// readyNodesMax nodes try to build a recording, each readyStagger after the previous one. The later ones matter only
-	// if the first is alive but cannot build the file, or runs an older version.
+	// if the first is alive but cannot build the file.
 	readyNodesMax = 3
 	readyStagger  = time.Minute
 	// readyIncompleteAfter is how long after the end of a room an unreachable holder delays the event.

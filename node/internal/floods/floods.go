@@ -15,7 +15,7 @@ import (
 	"rotunda/node/ops/pki"
 )
 
-// The kinds of messages. The numbers are part of the protocol and must never change. Kind 5 is reserved, because nodes of 0.7.0 may send it.
+// The kinds of messages. The numbers are part of the protocol and must never change. Kind 5 is retired.
 const (
 	OfflineDecision uint8 = 1 // a decision that was made while the control log was unavailable
 	Drain           uint8 = 2 // an order to drain a node

@@ -65,10 +65,9 @@ func (i Info) State(now time.Time) string {
 type record struct {
 	Info
 	Hash []byte `json:"hash,omitempty"` // of a trusted token
-	// EdgeHash replaces Hash in a token for edges. Releases without edges ignore such a record, so they cannot admit a core node
-	// with it.
+	// EdgeHash replaces Hash in a token for edges. Which field is set is the stored kind of the token.
 	EdgeHash []byte `json:"edgeHash,omitempty"`
-	// InvitationHash replaces both in an invitation, which earlier releases would let a pool reuse.
+	// InvitationHash replaces both in an invitation.
 	InvitationHash []byte `json:"invitationHash,omitempty"`
 	Key            string `json:"key,omitempty"` // identifies the public key of Node
 }

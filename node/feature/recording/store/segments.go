@@ -180,7 +180,7 @@ func infoOf(s segment.Source) segmentInfo {
 	return segmentInfo{Track: s.Track, Label: s.Label, Begun: s.Begun}
 }
 
-// name returns the segment's file name. Earlier Rotunda versions cannot parse a name with a label, and ignore the file.
+// name returns the segment's file name.
 func (p segmentInfo) name() string {
 	suffix := segmentSuffix
 	if p.SSRC == premixSSRC {
