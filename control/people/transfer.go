@@ -64,8 +64,7 @@ func (s *Store) Redeem(ctx context.Context, c token.Claims) error {
 	if err != nil {
 		return fmt.Errorf("read a transfer row: %w: %w", ErrUnavailable, err)
 	}
-	// A token that expires later than the row's is newer. Release 0.8.0 issues such tokens without writing a row.
-	if latest := decodeTransfer(rows[0]); latest.ID != c.ID && !c.Expires.After(latest.Expires) {
+	if decodeTransfer(rows[0]).ID != c.ID {
 		return ErrRevoked
 	}
 	_, err = s.append(ctx, rand.Text(), FactRevoked, func(st *State, now time.Time) (Fact, error) {
