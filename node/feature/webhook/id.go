@@ -14,7 +14,8 @@ import (
 // messageID returns the webhook-id of a change with the given body. It is the same for every attempt and on every node.
 //
 // A restore from a backup makes a room's sequence numbers repeat, so the ID ends with a hash of the event's identity.
-// Events before uniqueFrom have no hash, because an earlier version may already have sent them without one.
+// Events before uniqueFrom have no hash. An earlier release may have sent them without one, and a replay must repeat their IDs.
+// A node of 0.9.0 that takes the shard over applies the same rule.
 func messageID(c control.Change, body []byte, uniqueFrom, now time.Time) string {
 	id, at := fmt.Sprintf("%s_%d", c.State.ID, c.State.Seq), c.Event.At
 	identity := fmt.Appendf(nil, "%s %d", c.Event.ID, at.UnixMilli()) // an idempotency key repeats the event's ID, but not its time

@@ -327,7 +327,6 @@ func (p *sender) runCheckpoints(ctx context.Context) error {
 		if err := p.replay(ctx, shard.Replays); err != nil {
 			return err
 		}
-		_ = p.updateUniqueFrom(ctx, p.log) // retried at the next tick
 		p.mu.Lock()
 		due := p.dirty || len(shard.Replays) > 0 || p.hooks.cfg.Now().Sub(written) >= delivery.Heartbeat
 		p.mu.Unlock()
