@@ -42,7 +42,7 @@ func mergedKeys(first string, u rotunda.UserID) []string {
 // content is equal for reports that are merged.
 func (r Report) content() string {
 	content := fmt.Sprintf("%q %q %t %q %q", r.Room, r.User, r.Anonymous, r.Reason, r.Note)
-	if r.Subject != "" || r.Urgent() { // other reports keep the IDs that release 0.6.0 gives them
+	if r.Subject != "" || r.Urgent() { // the prefix must match those of stored reports, and of 0.9.0 nodes
 		content += fmt.Sprintf(" %q %t", r.Subject, r.Urgent())
 	}
 	if r.Digest != "" {
@@ -198,7 +198,7 @@ func (s *Store) MergedCount(ctx context.Context, r Report) (n int) {
 	return n
 }
 
-// deleteMerged deletes the reports that were merged into one. It does not rely on Report.Merged, which release 0.4.0 drops when it answers.
+// deleteMerged deletes the reports that were merged into one. It does not rely on Report.Merged, which reports that release 0.4.0 answered lack.
 func (s *Store) deleteMerged(ctx context.Context, first string) error {
 	prefix := mergedPrefix + first + "/"
 	return eventlog.ScanAll(ctx, s.cfg.Table, prefix, eventlog.RowsMax/2, func(rows []eventlog.Row) error {

@@ -82,7 +82,7 @@ const (
 const TokenlessPrefix = token.GuestPrefix + "anonymous."
 
 // dangerMark starts the ID of a report of danger, and is not in the alphabet of other IDs. Every node knows the IDs of the open reports,
-// and release 0.6.0 keeps an ID when it rewrites a report without the fields that it does not know.
+// and a stored report that release 0.6.0 has rewritten lacks the field Danger.
 const dangerMark = "9"
 
 // Urgent reports whether the reporter said that someone is in danger.

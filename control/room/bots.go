@@ -71,8 +71,8 @@ func (c SetBot) decide(d *draft) error {
 	return nil
 }
 
-// disconnectBots records that node has lost all its bots. It does not rely on EventGone, because an older node would
-// understand that event without knowing the bots.
+// disconnectBots records that node has lost all its bots. Applying EventGone does not remove bots, and feeds and
+// webhooks report each disconnection.
 func (d *draft) disconnectBots(node rotunda.NodeID) {
 	for _, u := range d.BotsAt(node) {
 		d.emit(EventBotDisconnected{User: u, Node: node})

@@ -41,7 +41,7 @@ func (s *State) checkDevice(u rotunda.UserID, c Publish) error {
 	switch {
 	case c.Resumes != 0 && (v.epoch != c.Resumes || s.stage[u].Node != c.Node):
 		return ErrReplaced
-	case c.Reconnect && v.device != "" && v.device != c.Device.ID && v.epoch > c.Device.After: // older nodes record no device
+	case c.Reconnect && v.device != "" && v.device != c.Device.ID && v.epoch > c.Device.After: // an earlier event may have no device
 		return ErrReplaced
 	}
 	return nil

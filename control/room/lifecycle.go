@@ -113,7 +113,7 @@ func (c Create) decide(d *draft) error {
 			created.Avatar = d.actor.Avatar
 		}
 	}
-	if admission.Creator != "" { // a public room's event stays as older versions know it
+	if admission.Creator != "" { // a public room's event has no admission
 		created.Admission = admission
 	}
 	d.emit(created)

@@ -53,7 +53,7 @@ func (s *State) Publisher() rotunda.UserID {
 // known only to the intended audience. That is not so if the room is locked, or if it has been listed and the owner has not
 // chosen AccessLink.
 //
-// The change is an ordinary edit event, so that nodes of older versions also enforce it and the recordings of rooms that
+// The change is an ordinary edit event, so that the recordings of rooms that
 // ended earlier keep their access.
 func (d *draft) withholdRecording() {
 	edit := d.Recording.Edit

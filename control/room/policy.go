@@ -37,7 +37,7 @@ type Policy struct {
 
 	ArriveMax Seconds `json:"arriveMaxSeconds" range:"60,86400" doc:"How long a room that has started waits for the first user to connect to the stage, in seconds." example:"3600" editDoc:"How long a room that has started waits for the first user to connect to the stage, in seconds. Defaults to one hour."`
 
-	// The following fields are omitted until they are set, so that older nodes can still read the policies of other rooms.
+	// The following fields are omitted until they are set, in the log and in the API.
 	Questions       QuestionPolicy `json:"questions,omitempty" enum:"off,manual,automatic" doc:"Whether listeners can write questions, and whether a host must approve them. If omitted, it is manual in the mode qa and off otherwise." example:"manual" editDoc:"Whether listeners can write questions, and whether a host must approve them. Defaults to manual in the mode qa, and to off otherwise."`
 	Participation   Participation  `json:"participation,omitempty" enum:"everyone,established,accounts" doc:"Who may write questions, vote and ask to speak. established excludes new guests, and accounts excludes all guests. If omitted, everyone may." example:"established" editDoc:"Who may write questions, vote and ask to speak. established excludes new guests, and accounts excludes all guests. Defaults to everyone."`
 	NewGuestMinutes int            `json:"newGuestMinutes,omitempty" range:"1,10080" doc:"For how many minutes a guest's identity counts as new. If omitted, it is 10." example:"10" editDoc:"For how many minutes a guest's identity counts as new. Defaults to 10."`

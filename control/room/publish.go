@@ -14,7 +14,7 @@ type Publish struct {
 	Edge      bool // Node is an edge
 	Device    Device
 	Session   rotunda.Session `json:",omitempty"`
-	Counted   bool            // the node reports the session's runs; those of release 0.8.0 do not
+	Counted   bool            // the node reports the session's runs; always true, but 0.9.0 nodes read it
 	Reconnect bool            // the client reconnects automatically, so it must not replace another device
 	Resumes   rotunda.Epoch   // if not 0, the session is the one with this epoch, which the log has dropped; see DroppedMic
 	// KeepsUnmute says that any unmute is newer than the session, so Policy.MuteOnEntry does not undo it.

@@ -27,7 +27,7 @@ var errNotSeriesOwner = fmt.Errorf("only the owner of the series can change it: 
 // Series links a room to the other occurrences of a recurring room. Each occurrence is a room of its own, and only one
 // of them is scheduled or live at a time. Series is zero for a room that has never been part of a series.
 //
-// It is separate from Details because older nodes rewrite Details as a whole, which would drop the schedule.
+// It is separate from Details in the stored events and snapshots.
 type Series struct {
 	// Seed is a secret that all occurrences share. The next occurrence's ID is derived from it, so every node
 	// computes the same ID and no user can.

@@ -118,7 +118,7 @@ func (StartRaid) decide(d *draft) error {
 			open = append(open, p.User)
 		}
 	}
-	if len(open) > 0 { // older nodes know only this event
+	if len(open) > 0 { // feeds and webhooks report the mutes as this event
 		d.emit(EventMutedAll{Users: open})
 	}
 	d.emit(EventRaidStarted{})
@@ -175,7 +175,7 @@ func (s *State) setSilenced(u rotunda.UserID, on bool) {
 }
 
 // silenceDue returns a time in the past if a silenced user is unmuted, and otherwise zero. That happens when a co-host is demoted during a
-// raid, or when a node of an older version accepts an unmute.
+// raid, and in logs that releases up to 0.6.0 wrote.
 func (s *State) silenceDue() time.Time {
 	for u, p := range s.stage {
 		if !p.Muted && s.Silenced(u) {

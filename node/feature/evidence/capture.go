@@ -36,7 +36,7 @@ type order struct {
 	WholeRoom bool           `json:"wholeRoom,omitempty"` // the report is about the room or its replay, and User is its owner
 	Audio     bool           `json:"audio,omitempty"`
 	Moderator bool           `json:"moderator,omitempty"` // the reporter is the host or a co-host
-	By        rotunda.UserID `json:"by,omitempty"`        // the reporter; release 0.7.0 omits it
+	By        rotunda.UserID `json:"by,omitempty"`        // the reporter
 	Danger    bool           `json:"danger,omitempty"`
 	Text      *room.Text     `json:"text,omitempty"` // as the reporter's node had it; releases up to 0.9.0 omit and ignore it
 }

@@ -125,7 +125,7 @@ func (s *Service) checkOrphaned(ctx context.Context) error {
 		case err != nil:
 			return fmt.Errorf("%s: %w", m.ID, err)
 		case status.Mode == Older:
-			return refusef("%s runs an earlier release: upgrade it first", m.ID)
+			return refusef("%s is starting: wait until it is ready", m.ID)
 		case status.Mode == Files:
 			return errUnversioned
 		case status.Mode != Copying:
