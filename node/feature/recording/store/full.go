@@ -40,7 +40,7 @@ func (f *fullNodes) add(node rotunda.NodeID, now time.Time) {
 	}
 }
 
-// Full reports whether a node's disk cannot take more recordings, or soon cannot. Nodes of earlier Rotunda versions never report that.
+// Full reports whether a node's disk cannot take more recordings, or soon cannot.
 func (s *Store) Full(node rotunda.NodeID) bool {
 	s.full.mu.Lock()
 	defer s.full.mu.Unlock()
