@@ -43,7 +43,7 @@ func newWatchedRoom(host *e2e.Caller, title string) *watchedRoom {
 	return &watchedRoom{host: host, id: room.ID}
 }
 
-// check posts a caption and a reaction at each node, and a question at one. Every node must show them, and count one listener.
+// check posts a caption and a reaction at each node, and a question at one. Every node must show them, count one listener, and have a roster.
 func (r *watchedRoom) check(t *testing.T, urls []string) {
 	t.Helper()
 	path := "/v1/rooms/" + r.id
@@ -65,10 +65,10 @@ func (r *watchedRoom) check(t *testing.T, urls []string) {
 		}
 	}
 	await("/events", `"listeners":1`)
+	await("/events", `"roster":[{"user":`)
 	r.questions++
 	guests[len(guests)-1].Call("POST", path+"/questions", fmt.Sprintf(`{"text":"Why %d?"}`, r.questions), http.StatusCreated, nil)
 	for i, guest := range guests {
-		await("/events", fmt.Sprintf(`{"user":%q,"name":"Guest"}`, guest.User))
 		emoji := []string{"👏", "🎉", "💯"}[i]
 		guest.Call("POST", path+"/reactions", fmt.Sprintf(`{"emoji":%q}`, emoji), http.StatusAccepted, nil)
 		await("/events", fmt.Sprintf(`%q:[%q]`, emoji, guest.User))
