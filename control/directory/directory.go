@@ -59,7 +59,7 @@ type Directory struct {
 
 	mu        sync.Mutex // guards the rest
 	rooms     map[rotunda.RoomID]*lobby.Entry
-	shelves   map[room.Phase]*lobby.Index // "": of all rooms
+	indexes   map[room.Phase]*lobby.Index // "": of all rooms
 	lookup    lobby.Lookup
 	outside   map[rotunda.RoomID]rotunda.Fence // the rooms that this node cannot read
 	placed    uint64                           // see Placements
@@ -87,11 +87,11 @@ func (d *Directory) Run(ctx context.Context) error {
 // phases are those of rooms.
 var phases = []room.Phase{room.Scheduled, room.Live, room.Ended}
 
-// List lends the rooms of a phase, "" for all of them, in the order of lists, as far as this node knows. No later change touches it.
+// List returns a sorted snapshot of the rooms in a phase, or of all rooms if phase is "".
 func (d *Directory) List(phase room.Phase) lobby.Index {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if s := d.shelves[phase]; s != nil {
+	if s := d.indexes[phase]; s != nil {
 		return s.Snapshot()
 	}
 	return lobby.Index{}
@@ -118,7 +118,7 @@ func (d *Directory) Lookalikes(page []*lobby.Entry) map[rotunda.RoomID]bool {
 	return d.lookup.Lookalikes(page)
 }
 
-// manyHeads at once, the shelves are made anew: that is quicker than to put each room in its place.
+// manyHeads is the number of changed rooms above which rebuilding the indexes is faster than updating them.
 const manyHeads = 256
 
 // Rooms returns the rooms in this node's directory by ID: the open ones, and the ended ones that are not archived. The caller must not
@@ -134,7 +134,7 @@ func (d *Directory) Rooms() []room.Summary {
 	return out
 }
 
-// RoomsNow is Rooms after a look into the log: it knows what was appended before the call.
+// RoomsNow is like Rooms, but reads the log first, so it includes everything that was appended before the call.
 func (d *Directory) RoomsNow(ctx context.Context) ([]room.Summary, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.cfg.Timeout())
 	defer cancel()
@@ -149,8 +149,7 @@ func (d *Directory) RoomsNow(ctx context.Context) ([]room.Summary, error) {
 	return d.Rooms(), nil
 }
 
-// Room is the summary of one room of the mesh, as far as this node knows it; ok is false where Rooms would not list it. It is the
-// caller's to read, not to change.
+// Room returns the summary of a room that Rooms would list. The caller must not modify it.
 func (d *Directory) Room(id rotunda.RoomID) (s room.Summary, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -237,16 +236,16 @@ func (d *Directory) take(reset bool, heads []eventlog.Head) {
 	}
 	if many {
 		all := slices.Collect(maps.Values(d.rooms))
-		d.shelves = map[room.Phase]*lobby.Index{"": lobby.NewIndex("", all)}
+		d.indexes = map[room.Phase]*lobby.Index{"": lobby.NewIndex("", all)}
 		for _, p := range phases {
-			d.shelves[p] = lobby.NewIndex(p, all)
+			d.indexes[p] = lobby.NewIndex(p, all)
 		}
 	}
 	d.mu.Unlock()
-	d.tell()
+	d.publish()
 }
 
-// Note is for what this node has appended itself: its own directory has it at once.
+// Note adds a summary that this node knows before its watch of the log reports it.
 func (d *Directory) Note(s room.Summary) {
 	d.mu.Lock()
 	before := d.rooms[s.ID]
@@ -256,7 +255,7 @@ func (d *Directory) Note(s room.Summary) {
 	}
 	d.put(s.ID, lobby.NewEntry(s, before), true)
 	d.mu.Unlock()
-	d.tell()
+	d.publish()
 }
 
 // noteRetired removes a room that this node has retired at seq, unless it has had an event since.
@@ -267,18 +266,18 @@ func (d *Directory) noteRetired(id rotunda.RoomID, seq uint64) {
 		d.put(id, nil, true)
 	}
 	d.mu.Unlock()
-	d.tell()
+	d.publish()
 }
 
-// put replaces one room's entry; nil: it is not listed any more. Without shelve the caller makes the shelves anew. The caller holds d.mu.
-func (d *Directory) put(id rotunda.RoomID, e *lobby.Entry, shelve bool) {
+// put replaces a room's entry, or removes it if e is nil. Unless reindex is set, the caller rebuilds the indexes. The caller holds d.mu.
+func (d *Directory) put(id rotunda.RoomID, e *lobby.Entry, reindex bool) {
 	if was := d.rooms[id]; was == nil || e == nil || was.State != e.State || was.Home != e.Home || was.Standby != e.Standby {
 		d.placed++
 	}
 	d.bansStale = d.bansStale || !slices.Equal(bansOf(d.rooms[id]), bansOf(e))
 	d.lookup.Replace(d.rooms[id], e)
-	if shelve {
-		for _, s := range d.shelves {
+	if reindex {
+		for _, s := range d.indexes {
 			s.Replace(d.rooms[id], e)
 		}
 	}
@@ -289,11 +288,12 @@ func (d *Directory) put(id rotunda.RoomID, e *lobby.Entry, shelve bool) {
 	}
 }
 
-func (d *Directory) tell() {
+// publish updates the index of bans and the metrics, and signals RoomsChanged.
+func (d *Directory) publish() {
 	d.mu.Lock()
 	d.indexBans()
 	for _, p := range phases {
-		if s := d.shelves[p]; s != nil { // a room can be retired before the directory has loaded
+		if s := d.indexes[p]; s != nil { // a room can be retired before the directory has loaded
 			d.cfg.Metrics.Rooms.With(string(p)).Set(float64(len(s.Entries())))
 		}
 	}

@@ -135,18 +135,29 @@ func (d *Directory) Find(ctx context.Context, id rotunda.RoomID) (s room.Summary
 	return p.rooms[0].Summary, true
 }
 
-// EachArchived calls visit with every archived room under a key prefix that this node can read. The error wraps Config.Unavailable.
-func (d *Directory) EachArchived(ctx context.Context, prefix string, visit func(*lobby.Entry)) error {
+// eachRow calls visit with every row of the archive under a key prefix. The error wraps Config.Unavailable.
+func (d *Directory) eachRow(ctx context.Context, prefix string, visit func(eventlog.Row)) error {
 	for after := ""; ; {
-		p, err := d.scanArchive(ctx, archiveRange{prefix, after, eventlog.ScanMax})
-		for _, e := range p.rooms {
-			visit(e)
+		rows, err := d.readArchive(ctx, func(ctx context.Context, t eventlog.Table) ([]eventlog.Row, error) {
+			return t.Scan(ctx, prefix, after, eventlog.ScanMax)
+		})
+		for _, row := range rows {
+			visit(row)
+			after = row.Key
 		}
-		after = p.last
-		if after == "" {
+		if len(rows) < eventlog.ScanMax {
 			return err
 		}
 	}
+}
+
+// EachArchived calls visit with every archived room under a key prefix that this node can read. The error wraps Config.Unavailable.
+func (d *Directory) EachArchived(ctx context.Context, prefix string, visit func(*lobby.Entry)) error {
+	return d.eachRow(ctx, prefix, func(row eventlog.Row) {
+		for _, e := range d.decodeArchived([]eventlog.Row{row}) {
+			visit(e)
+		}
+	})
 }
 
 // ArchivedRecordings returns the archived rooms that have a recording, as far as this node can read them. It decodes no others.
@@ -286,15 +297,13 @@ func (d *Directory) EachEnded(ctx context.Context, visit func(*room.Summary)) (f
 	for _, e := range listed.Entries() {
 		visit(&e.Summary)
 	}
-	err := eventlog.ScanAll(ctx, d.cfg.Log.Table(ArchiveStream), ArchivedPrefix, eventlog.ScanMax, func(rows []eventlog.Row) error {
-		for _, row := range rows {
-			if e, err := d.readArchived(archivedRoom(row.Key), row.Value); err != nil {
-				failure = err
-			} else if !listed.Has(e) {
-				visit(&e.Summary)
-			}
+	err := d.eachRow(ctx, ArchivedPrefix, func(row eventlog.Row) {
+		e, err := d.readArchived(archivedRoom(row.Key), row.Value)
+		if err != nil {
+			failure = err
+		} else if !listed.Has(e) {
+			visit(&e.Summary)
 		}
-		return nil
 	})
 	return errors.Join(failure, err)
 }
