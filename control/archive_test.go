@@ -153,8 +153,9 @@ func TestArchivedRoomsChangeAndExpire(t *testing.T) {
 		if _, listed := n.Directory.Room(erased); listed || !bytes.Contains(archiveRows(t, log), []byte("Secret")) {
 			t.Fatal("the oldest rooms were not archived")
 		}
-		if ids, err := n.Directory.ArchivedRecordings(t.Context()); err != nil || len(ids) != 1 || ids[0].ID != replay {
-			t.Errorf("the archived recordings are %v, %v; want only %s", ids, err, replay)
+		ids, err := n.Directory.Recordings(t.Context())
+		if err != nil || !slices.Contains(ids, replay) || slices.Contains(ids, plain) {
+			t.Errorf("the recordings are %v, %v; want %s, but not %s", ids, err, replay, plain)
 		}
 		if s, found := n.Directory.Find(t.Context(), erased); !found || s.Title != "Secret" {
 			t.Errorf("Find = %+v, %v", s, found)

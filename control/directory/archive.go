@@ -87,13 +87,18 @@ func (d *Directory) ReplaceArchived(ctx context.Context, id rotunda.RoomID, next
 		for _, key := range keys {
 			update.Put = append(update.Put, eventlog.Row{Key: key, Value: value})
 		}
+		if next.Recorded && !id.Fenced() {
+			keys = append(keys, recordedKey(id))
+			update.Put = append(update.Put, eventlog.Row{Key: recordedKey(id)})
+		}
 	}
 	if rows[0].Version != 0 {
 		old, err := d.readArchived(id, rows[0].Value)
 		if err != nil || !obsolete(old) {
 			return err
 		}
-		update.Delete = slices.DeleteFunc(append(old.ArchiveKeys(), archivedKey(id)), func(key string) bool { return slices.Contains(keys, key) })
+		oldKeys := append(old.ArchiveKeys(), archivedKey(id), recordedKey(id))
+		update.Delete = slices.DeleteFunc(oldKeys, func(key string) bool { return slices.Contains(keys, key) })
 	}
 	return table.Update(ctx, update)
 }

@@ -1,7 +1,6 @@
 package directory
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -158,27 +157,6 @@ func (d *Directory) EachArchived(ctx context.Context, prefix string, visit func(
 			visit(e)
 		}
 	})
-}
-
-// ArchivedRecordings returns the archived rooms that have a recording, as far as this node can read them. It decodes no others.
-// After an error, the list is incomplete.
-func (d *Directory) ArchivedRecordings(ctx context.Context) (all []room.Summary, err error) {
-	for after := ""; ; {
-		rows, err := d.readArchive(ctx, func(ctx context.Context, t eventlog.Table) ([]eventlog.Row, error) {
-			return t.Scan(ctx, ArchivedPrefix, after, eventlog.ScanMax)
-		})
-		for _, row := range rows {
-			if after = row.Key; !archivedRoom(row.Key).Fenced() && !bytes.Contains(row.Value, []byte(`"recorded":true`)) { // others are encrypted
-				continue
-			}
-			if e := d.decodeArchived([]eventlog.Row{row}); len(e) > 0 && e[0].Recorded {
-				all = append(all, e[0].Summary)
-			}
-		}
-		if len(rows) < eventlog.ScanMax {
-			return all, err
-		}
-	}
 }
 
 // archiveEmpty saves the meshes that have few rooms a read of the log for each list.

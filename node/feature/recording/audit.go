@@ -27,7 +27,8 @@ func audit(ctx context.Context, h *feature.Host, st *store.Store) error {
 	var read time.Time
 	for delay := auditAfter; wait.Sleep(ctx, delay); delay = auditEvery {
 		if read.IsZero() || time.Since(read) >= archiveEvery {
-			if all, err := h.Control.Directory.ArchivedRecordings(ctx); err == nil { // otherwise the next round retries
+			all, err := h.Control.Directory.ScanRecordings(ctx)
+			if err == nil { // otherwise the next round retries
 				archived, read = all, time.Now()
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/room"
 	"rotunda/internal/english"
 	"rotunda/node/feature"
 	"rotunda/node/feature/recording/store"
@@ -35,16 +34,7 @@ func (c copies) locate(ctx context.Context) []Location {
 			nodes = append(nodes, m.ID)
 		}
 	}
-	var ended []rotunda.RoomID // ended rooms, whose recordings are listed even if no copy is reachable
-	for _, s := range c.host.Control.Directory.Rooms() {
-		if s.State == room.Ended {
-			ended = append(ended, s.ID)
-		}
-	}
-	archived, _ := c.host.Control.Directory.ArchivedRecordings(ctx) // without the log, only reachable copies are listed
-	for _, s := range archived {
-		ended = append(ended, s.ID)
-	}
+	ended, _ := c.host.Control.Directory.Recordings(ctx) // these are listed even if no copy is reachable
 	all := c.store.Locate(ctx, nodes, ended)
 	for i := range all {
 		all[i].Regions, _ = c.host.Control.Fence(all[i].Room)
