@@ -275,13 +275,17 @@ func (d *Directory) EachEnded(ctx context.Context, visit func(*room.Summary)) (f
 	for _, e := range listed.Entries() {
 		visit(&e.Summary)
 	}
-	err := d.eachRow(ctx, ArchivedPrefix, func(row eventlog.Row) {
-		e, err := d.readArchived(archivedRoom(row.Key), row.Value)
-		if err != nil {
-			failure = err
-		} else if !listed.Has(e) {
-			visit(&e.Summary)
+	// Unlike eachRow, this also reads a log that fails the probe because it is full.
+	err := eventlog.ScanAll(ctx, d.cfg.Log.Table(ArchiveStream), ArchivedPrefix, eventlog.ScanMax, func(rows []eventlog.Row) error {
+		for _, row := range rows {
+			e, err := d.readArchived(archivedRoom(row.Key), row.Value)
+			if err != nil {
+				failure = err
+			} else if !listed.Has(e) {
+				visit(&e.Summary)
+			}
 		}
+		return nil
 	})
 	return errors.Join(failure, err)
 }
