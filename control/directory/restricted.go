@@ -7,6 +7,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/control/lobby"
 	"rotunda/control/residency"
 )
 
@@ -29,13 +30,13 @@ func (d *Directory) RestrictedElsewhere(ctx context.Context) (map[rotunda.RoomID
 	d.mu.Lock()
 	all := maps.Clone(d.outside)
 	d.mu.Unlock()
-	err := eventlog.ScanAll(ctx, d.cfg.Log.Table(ArchiveStream), ArchivedPrefix, eventlog.ScanMax, func(rows []eventlog.Row) error {
+	err := eventlog.ScanAll(ctx, d.cfg.Log.Table(ArchiveStream), lobby.RestrictedPrefix, eventlog.ScanMax, func(rows []eventlog.Row) error {
 		for _, row := range rows {
-			if id := rotunda.RoomID(row.Key[len(ArchivedPrefix) : len(row.Key)-1]); id.Fenced() {
-				_, err := d.readArchived(id, row.Value)
-				if outside, ok := errors.AsType[*residency.Outside](err); ok {
-					all[id] = outside.Fence
-				}
+			id := archivedRoom(row.Key)
+			_, err := d.readArchived(id, row.Value)
+			outside, ok := errors.AsType[*residency.Outside](err)
+			if ok {
+				all[id] = outside.Fence
 			}
 		}
 		return nil
