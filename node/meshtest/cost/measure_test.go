@@ -24,9 +24,9 @@ import (
 
 // sample is the cost of one script with one amount of data.
 type sample struct {
-	cost  float64 // in units of the reference work
-	first float64 // of the first run, which may fill a cache
-	bytes int64   // of the responses, and of the events that they caused in open feeds
+	cost        float64 // in units of the reference work
+	allocations uint64
+	bytes       int64 // of the responses, and of the events that they caused in open feeds
 }
 
 // references holds the duration of the reference work for each sample.
@@ -43,30 +43,46 @@ func reference() time.Duration {
 
 func median[T cmp.Ordered](values []T) T { return slices.Sorted(slices.Values(values))[len(values)/2] }
 
+// run runs a script once, and returns the sum of its measured steps.
+func (w *world) run(s script) (total response, err error) {
+	vars := w.newRun()
+	for _, step := range s.steps {
+		r, err := w.send(w.t.Context(), step, vars)
+		if err != nil {
+			return total, err
+		}
+		if step.measured {
+			total = response{total.cpu + r.cpu, total.allocations + r.allocations, total.bytes + r.bytes}
+		}
+	}
+	return total, nil
+}
+
 // measure runs a script several times. Noise only adds time, so the result is that of the fastest run after the first.
-func (w *world) measure(s script) (result sample, err error) {
+func (w *world) measure(s script) (sample, error) {
 	w.collectGarbage()
-	var first, fastest response
+	var fastest response
 	unit := time.Hour
 	for run := range 1 + *runs {
-		vars, total := w.newRun(), response{}
-		for _, step := range s.steps {
-			r, err := w.send(w.t.Context(), step, vars)
-			if err != nil {
-				return result, err
-			}
-			if step.measured {
-				total = response{total.cpu + r.cpu, total.bytes + r.bytes}
-			}
+		total, err := w.run(s)
+		if err != nil {
+			return sample{}, err
 		}
-		if unit = min(unit, reference()); run == 0 {
-			first = total
-		} else if run == 1 || total.cpu < fastest.cpu {
+		unit = min(unit, reference())
+		if run <= 1 || total.cpu < fastest.cpu {
 			fastest = total
 		}
 	}
 	references = append(references, unit)
-	return sample{float64(fastest.cpu) / float64(unit), float64(first.cpu) / float64(unit), fastest.bytes}, nil
+	return fastest.sample(unit), nil
+}
+
+// measureCold restarts the node, and runs a script once.
+func (w *world) measureCold(s script) (sample, error) {
+	w.restart()
+	w.collectGarbage()
+	total, err := w.run(s)
+	return total.sample(min(reference(), reference(), reference())), err
 }
 
 // collectGarbage replaces automatic collections, of which one would slow down many rows in turn.
@@ -97,8 +113,20 @@ func (w *world) newRun() variables {
 }
 
 type response struct {
-	cpu   time.Duration
-	bytes int64
+	cpu         time.Duration
+	allocations uint64
+	bytes       int64
+}
+
+func (r response) sample(unit time.Duration) sample {
+	return sample{float64(r.cpu) / float64(unit), r.allocations, r.bytes}
+}
+
+// allocations returns the number of objects that the process has allocated.
+func allocations() uint64 {
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	return memory.Mallocs
 }
 
 // head keeps the start of a body, and counts the rest.
@@ -157,6 +185,7 @@ func (w *world) send(ctx context.Context, s step, vars variables) (r response, e
 	if !w.realTime {
 		synctest.Wait()
 	}
+	allocated := allocations()
 	began, delivered := cputime.CPU(), w.delivered.Load()
 	res, err := w.transport.RoundTrip(q)
 	if err != nil {
@@ -171,6 +200,7 @@ func (w *world) send(ctx context.Context, s step, vars variables) (r response, e
 	}()
 	w.awaitIdle(done)
 	r.cpu = cputime.CPU() - began
+	r.allocations = allocations() - allocated
 	cancel()
 	<-done
 	r.bytes = body.total + w.delivered.Load() - delivered

@@ -21,8 +21,10 @@ import (
 type script struct {
 	name       string // a route with an optional variant in parentheses, or a screen
 	steps      []step
-	etcd       bool   // the script needs the node of newEtcdWorld
-	unmeasured string // the reason, if the script has no steps
+	etcd       bool     // the script needs the node of newEtcdWorld
+	unmeasured string   // the reason, if the script has no steps
+	warmOnly   bool     // the script does not work after a restart
+	linear     []string // the dimensions with which the cost may grow; with coldPrefix, only after a restart
 }
 
 // step is one request of a script.
@@ -113,13 +115,23 @@ func loadScripts(t *testing.T, operations []api.Operation) (all []script) {
 	for _, name := range slices.Sorted(maps.Keys(lines)) {
 		s := script{name: name}
 		for _, line := range lines[name] {
-			if reason, ok := strings.CutPrefix(line, "not measured: "); ok {
+			directive, reason, _ := strings.Cut(line, ": ")
+			dimensions, grows := strings.CutPrefix(directive, "grows with ")
+			switch {
+			case directive == "not measured":
 				s.unmeasured = reason
-			} else if line == "with etcd" {
+			case directive == "with etcd":
 				s.etcd = true
-			} else {
+			case directive == "warm only" && reason != "":
+				s.warmOnly = true
+			case grows && reason != "":
+				s.linear = append(s.linear, strings.Split(dimensions, ", ")...)
+			default:
 				s.steps = append(s.steps, parseStep(t, name, line))
 			}
+		}
+		if len(s.steps) == 0 && s.unmeasured == "" && defaults[name] != "" {
+			s.steps = []step{parseStep(t, name, defaults[name])}
 		}
 		if (len(s.steps) == 0) == (s.unmeasured == "") {
 			t.Errorf("testdata/requests.txt: %s needs either steps or a reason why it is not measured", name)

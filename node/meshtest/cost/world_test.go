@@ -4,6 +4,7 @@ package cost
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/ecdh"
 	"crypto/rand"
@@ -52,14 +53,15 @@ type world struct {
 type file struct{ kind, content string }
 
 func newWorld(t *testing.T, a amounts) *world {
+	log := new(memlog.Log)
 	m := meshtest.StartNodesWith(t, 1, func(c *config.Config, o *node.Options) {
-		o.Env.OpenLog = func(context.Context) (env.Log, error) { return new(memlog.Log).Open(0, nil), nil } // no timer may fire during a request
+		o.Env.OpenLog = func(context.Context) (env.Log, error) { return log.Open(0, nil), nil } // no timer may fire during a request
 		c.Recording.Allowed, c.Reports.Audio, c.HTTP.Embed, o.Logger = true, true, []string{"*"}, slog.New(slog.DiscardHandler)
 	}, node.Features()...)
 	w := worldOf(t, m, network.Transport(m.Nth(0).Host()))
 	w.addFiles()
 	w.addReplay(a["minutes"], a["lines"]) // first, because virtual time passes most quickly on an empty node
-	w.addRooms(a["rooms"])
+	w.addRooms(a["rooms"], cmp.Or(a["ended"], 500+min(a["rooms"], 5000)))
 	w.addSeries(a["series"])
 	w.addLiveRoom(a["hands"], a["lines"])
 	w.addBans(a["bans"])
@@ -81,6 +83,14 @@ func worldOf(t *testing.T, m *meshtest.Mesh, transport *http.Transport) *world {
 		"operator.token": w.mint(token.Claims{User: "olga", Name: "Olga", Operator: true}), "tomorrow": time.Now().Add(24 * time.Hour).Format(time.RFC3339),
 	}
 	return w
+}
+
+// restart empties all caches. It also closes the feeds and sessions.
+func (w *world) restart() {
+	w.transport.CloseIdleConnections()
+	w.node = w.mesh.Restart(w.node)
+	w.adminURL = w.node.Admin().Base
+	w.raiseLimits()
 }
 
 func (w *world) check(err error) {
@@ -192,9 +202,9 @@ func (w *world) addReplay(minutes, lines int) {
 	time.Sleep(time.Minute)
 }
 
-// addRooms adds n open rooms of other hosts, of which a tenth are live. It also adds n archived rooms, behind the 500 ended ones in the directory.
-func (w *world) addRooms(n int) {
-	w.repeat(500+min(n, 5000), `user POST /v1/rooms {"title":"Tides and salt {n}","tags":["sea"]} > room=id`, "user POST ~/end")
+// addRooms adds n open rooms of other hosts, of which a tenth are live. It also adds ended rooms, and waits until all but 500 are archived.
+func (w *world) addRooms(n, ended int) {
+	w.repeat(ended, `user POST /v1/rooms {"title":"Tides and salt {n}","tags":["sea"]} > room=id`, "user POST ~/end")
 	for began := time.Now(); len(w.node.Parts().Control.Directory.Rooms()) > 501; time.Sleep(10 * time.Second) {
 		if time.Since(began) > time.Hour {
 			w.t.Fatal("the ended rooms are not archived")
