@@ -50,7 +50,6 @@ func TestOldSignOutsLeaveTheStreamAndStayInForce(t *testing.T) {
 		for i := range signOutsKept {
 			mustSucceed(t, s.SignOut(ctx, "olga", rotunda.UserID(fmt.Sprint("user", i))))
 		}
-		const answeredLife, openLife = 90 * 24 * time.Hour, 180 * 24 * time.Hour
 		for _, step := range []struct {
 			age  time.Duration
 			kept int

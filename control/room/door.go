@@ -103,7 +103,7 @@ func (Lock) operation() string { return "lock" }
 
 func (c Lock) decide(d *draft) error {
 	if !d.Locked() {
-		d.emit(EventLocked{Key: c.Key})
+		d.emit(EventLocked(c))
 	}
 	return nil
 }
@@ -122,7 +122,7 @@ func (c Refresh) decide(d *draft) error {
 	case d.Phase != Live:
 		return ErrNotLive
 	}
-	d.emit(EventRefreshed{Joined: c.Joined})
+	d.emit(EventRefreshed(c))
 	return nil
 }
 
