@@ -12,7 +12,10 @@ import (
 func (s *State) Clone() *State {
 	c := *s
 	for _, m := range stateMaps {
-		m.clone(unsafe.Add(unsafe.Pointer(&c), m.offset))
+		field := unsafe.Add(unsafe.Pointer(&c), m.offset)
+		if *(*unsafe.Pointer)(field) != nil { // a map is a pointer, and most maps of most rooms are nil
+			m.clone(field)
+		}
 	}
 	return &c
 }
