@@ -50,3 +50,19 @@ func TestStoredSnapshotKeepsItsFormat(t *testing.T) {
 		t.Errorf("the snapshot changed when it was loaded and saved:\n%s", diff)
 	}
 }
+
+// Release 0.1.0 had no limit on the wait for a host's arrival.
+func TestSnapshotWithoutASettingGetsItsDefault(t *testing.T) {
+	s, err := Decode(storedFormat(t, "snapshot.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Details.Policy.ArriveMax = 0
+	s, err = Decode([]byte(encoded(t, s)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := s.Details.Policy.ArriveMax, Discussion.usual().ArriveMax; got != want {
+		t.Errorf("ArriveMax = %v, want %v", got, want)
+	}
+}

@@ -55,6 +55,9 @@ func Decode(b []byte) (*State, error) {
 	}
 	s := &in.State
 	s.given = max(s.given, s.Epoch, s.Standby.Epoch) // the oldest snapshots lack the field
+	if s.Details.Policy != (Policy{}) {
+		s.Details.Policy = s.Details.Policy.filled() // they also lack the settings that were added later
+	}
 	for u, p := range s.stage {
 		p.Skeletons = skeletonsOf(p.Name) // snapshots store no skeletons
 		s.stage[u] = p
