@@ -20,7 +20,7 @@ export function onDemandStyles(target) {
         const { code } = await transform(await readFile(file.path, "utf8"), { loader: "css", minify: true, charset: "utf8", target });
         const rule = JSON.stringify(`@media all{${code.trim()}}`); // insertRule accepts only one rule
         return {
-          contents: `const { sheet } = document.querySelector("link[rel=stylesheet]"); sheet.insertRule(${rule}, sheet.cssRules.length);`,
+          contents: `const { sheet } = document.getElementById("styles"); sheet.insertRule(${rule}, sheet.cssRules.length);`,
           loader: "js",
           watchFiles: [file.path],
         };

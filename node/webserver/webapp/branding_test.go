@@ -48,7 +48,7 @@ func TestBrandedPage(t *testing.T) {
 	}
 	sum := sha256.Sum256([]byte(b.CSS()))
 	_, plain := fetch(t, Handler(brand.Brand{}, nil), "/")
-	want := strings.Replace(plain.Get("Content-Security-Policy"), "style-src 'self'", "style-src 'self' 'sha256-"+base64.StdEncoding.EncodeToString(sum[:])+"'", 1)
+	want := strings.Replace(plain.Get("Content-Security-Policy"), "; img-src", " 'sha256-"+base64.StdEncoding.EncodeToString(sum[:])+"'; img-src", 1)
 	if got := header.Get("Content-Security-Policy"); got != want {
 		t.Errorf("policy = %s, want %s", got, want)
 	}

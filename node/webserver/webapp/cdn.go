@@ -63,11 +63,11 @@ func HashSource(inline string) string {
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }
 
-// viaCDN returns the variant of a page that WithCDN has selected for r. a may be nil.
+// viaCDN returns the variant of a page that WithCDN has selected for r, or nil if there is none. a may be nil.
 func (a *asset) viaCDN(r *http.Request) *asset {
 	base, ok := r.Context().Value(cdnKey{}).(string)
 	if !ok || a == nil {
-		return a
+		return nil
 	}
 	mirror := base + "/cdn/"
 	imports := importMap(string(a.body), mirror)

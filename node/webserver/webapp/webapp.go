@@ -4,6 +4,7 @@ package webapp
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
@@ -40,7 +41,7 @@ The API under /v1 and the terminal client (rotunda speak, rotunda listen) work w
 `
 
 // policy is the Content-Security-Policy of a page. Scripts, styles and pictures come from this node alone and nothing is evaluated; the inline
-// script and the branding's inline style are named by their hashes. The client may call other nodes, whose names nobody can know here: a listener moves to another
+// scripts and styles are named by their hashes. The client may call other nodes, whose names nobody can know here: a listener moves to another
 // one when this one fails. The Trusted Types policies create the URLs of two workers. The noise filter needs WebAssembly.
 const policy = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'%s; style-src 'self'%s; img-src 'self' data:; " +
 	"media-src 'self' blob: https: http:; manifest-src 'self'; connect-src 'self' https: http: wss: ws:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
@@ -128,10 +129,11 @@ func newHandler(files fs.FS, b brand.Brand, tags func(rotunda.RoomID, url.Values
 	if err != nil {
 		return nil, fmt.Errorf("read the bundle: %w", err)
 	}
+	direct := withInlineStyles(assets)
 	mux := http.NewServeMux()
 	handleIcons(mux, b)
 	page := func(w http.ResponseWriter, r *http.Request, room rotunda.RoomID) {
-		a := assets["/index.html"].viaCDN(r)
+		a := cmp.Or(assets["/index.html"].viaCDN(r), direct)
 		if head, ok := r.Context().Value(headKey{}).(string); ok && a != nil {
 			a = a.withHead(head)
 		} else if a != nil && tags != nil {
@@ -229,14 +231,17 @@ func compressed(body []byte) []byte {
 	return b.Bytes()
 }
 
-// withHead is the page with more lines at the end of its head. It is made for one response, which the route may compress. Like the
+// withHead is the page with more lines in its head. It is made for one response, which the route may compress. Like the
 // page without them it is asked for again each time, by its tag, because it names the bundle's files, which an upgrade replaces.
 func (a *asset) withHead(more string) *asset {
-	before, after, ok := bytes.Cut(a.body, []byte("</head>"))
-	if !ok {
+	at := bytes.Index(a.body, []byte(inlineStylesStart)) // some services read only the start of a page for its preview
+	if at < 0 {
+		at = bytes.Index(a.body, []byte("</head>"))
+	}
+	if at < 0 {
 		return a
 	}
-	body := slices.Concat(before, []byte(more), []byte("</head>"), after)
+	body := slices.Concat(a.body[:at], []byte(more), a.body[at:])
 	return &asset{body: body, mediaType: a.mediaType, etag: tagOf(body), cache: a.cache, policy: a.policy}
 }
 
@@ -249,7 +254,7 @@ func tagOf(body []byte) func() string {
 }
 
 // inlineScript and inlineStyle match the scripts and styles within a page.
-var inlineScript, inlineStyle = regexp.MustCompile(`(?s)<script>(.*?)</script>`), regexp.MustCompile(`(?s)<style>(.*?)</style>`)
+var inlineScript, inlineStyle = regexp.MustCompile(`(?s)<script>(.*?)</script>`), regexp.MustCompile(`(?s)<style[^>]*>(.*?)</style>`)
 
 // policyOf returns the policy for a page, which allows its inline scripts and styles.
 func policyOf(page []byte) string {

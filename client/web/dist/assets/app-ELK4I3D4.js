@@ -1,1 +1,0 @@
-import"./chunk-M5OL7WW6.js";

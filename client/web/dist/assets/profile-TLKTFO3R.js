@@ -1,1 +1,0 @@
-import{a}from"./chunk-XAWGQX5U.js";import"./chunk-ZYJIBULQ.js";import"./chunk-OSXCAOVO.js";import"./chunk-H4HIF7UY.js";import"./chunk-CAXR5ADJ.js";import"./chunk-KD6Y55UL.js";import"./chunk-ODWG6D76.js";import"./chunk-UTBQ3OEB.js";import"./chunk-N3HSVZXV.js";import"./chunk-RLLZKQSI.js";import"./chunk-M5OL7WW6.js";export{a as ProfileSheet};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-KD6Y55UL.js";import"./chunk-ODWG6D76.js";import"./chunk-UTBQ3OEB.js";import"./chunk-N3HSVZXV.js";import"./chunk-RLLZKQSI.js";import"./chunk-M5OL7WW6.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-TLKW7QXB.js";import"./chunk-CAXR5ADJ.js";import"./chunk-RLLZKQSI.js";import"./chunk-M5OL7WW6.js";export{b as Withdraw,c as WithdrawAfter,d as WithdrawalPage,a as useCopyWithdrawal};
