@@ -23,7 +23,9 @@ const (
 	// sizeMax is the largest one. It bounds the memory of a response.
 	sizeMax = 8 << 20
 	// The compressed forms of cachedMax bodies from cachedFrom bytes on are kept, so that a popular one is compressed once.
-	cachedFrom, cachedMax = 64 << 10, 16
+	cachedFrom, cachedMax = 32 << 10, 32
+	// level is the fastest one at which the web client's page fits into TCP's first flight with room for its tags.
+	level = 5
 )
 
 // textTypes lists the media types that are compressed. Event streams are not among them, because they must not be buffered.
@@ -40,7 +42,7 @@ type Compressor struct {
 // New returns a Compressor.
 func New() *Compressor {
 	c := &Compressor{writers: sync.Pool{New: func() any {
-		z, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is valid
+		z, _ := gzip.NewWriterLevel(nil, level) // the level is valid
 		return z
 	}}}
 	c.recent, _ = lru.New[[sha256.Size]byte, []byte](cachedMax) // the size is positive

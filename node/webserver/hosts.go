@@ -20,7 +20,7 @@ func (s *server) addHostPages(cards *preview.Server, pages http.Handler) {
 		}
 		pages.ServeHTTP(w, r)
 	}
-	s.addPage(http.MethodGet, "/u/{user}", api.RedirectOrServe, page)
+	s.addAppPage("/u/{user}", page)
 	s.addPage(http.MethodGet, "/u/{user}/card.png", api.ProxyOrServe, func(w http.ResponseWriter, r *http.Request) {
 		c, ok := hostCard(r.Context(), a, r.PathValue("user"))
 		if !ok {

@@ -128,13 +128,10 @@ func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 		return cards.Tags(id, query) + embeds.Discovery(id, query) + s.endedTag(ctx, id)
 	})
 	s.addPage("", "/", api.ProxyOrServe, s.withPeerAssets(pages).ServeHTTP)
-	s.API.Handle(api.Operation{
-		Method: http.MethodGet, Path: "/r/{room}", Kind: api.Web, Guard: api.Unguarded, Compressed: true,
-		Edge: api.RedirectOrServe, Tokens: api.NoTokens, Audit: api.NotAudited,
-	}, func(w http.ResponseWriter, r *http.Request) { pages.ServeHTTP(w, webapp.WithCDN(r, s.arrivalCDN(r))) })
+	s.addAppPage("/r/{room}", func(w http.ResponseWriter, r *http.Request) { pages.ServeHTTP(w, webapp.WithCDN(r, s.arrivalCDN(r))) })
 	s.addPage(http.MethodGet, "/cdn/{path...}", api.Proxy, s.serveToCDN)
 	for _, path := range []string{"/r/", "/R/", "/u/{user}/{$}", "/transfer", "/console", "/console/{$}"} {
-		s.addPage(http.MethodGet, path, api.RedirectOrServe, pages.ServeHTTP)
+		s.addAppPage(path, pages.ServeHTTP)
 	}
 	for path, h := range map[string]http.HandlerFunc{
 		"/oembed": embeds.Describe, "/card.png": cards.ServeHTTP, "/r/{room}/card.png": cards.ServeHTTP, "/cover.png": cards.Cover,
@@ -145,7 +142,7 @@ func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 	s.addPage(http.MethodGet, "/readyz", api.Serve, s.serveReadiness)
 	navigates := func(r *http.Request) bool { return r.Header.Get("Sec-Fetch-Mode") == "navigate" }
 	s.API.Handle(api.Operation{
-		Method: http.MethodGet, Path: "/{$}", Kind: api.Web, Edge: api.Serve, Tokens: api.NoTokens, Audit: api.NotAudited, // load balancers probe it
+		Method: http.MethodGet, Path: "/{$}", Kind: api.Web, Compressed: true, Edge: api.Serve, Tokens: api.NoTokens, Audit: api.NotAudited, // load balancers probe it
 		Variant: &api.Variant{Name: "browser", Matches: navigates, Edge: api.RedirectOrServe, Tokens: api.NoTokens, Audit: api.NotAudited},
 	}, s.withReadiness(pages))
 	s.API.Handle(api.Operation{
@@ -169,6 +166,14 @@ func (s *server) endedTag(ctx context.Context, id rotunda.RoomID) string {
 // addPage adds a page or a file that is the same for every caller.
 func (s *server) addPage(method, path string, atEdge api.Placement, h http.HandlerFunc) {
 	s.API.Handle(api.Operation{Method: method, Path: path, Kind: api.Web, Guard: api.Unguarded, Edge: atEdge, Tokens: api.NoTokens, Audit: api.NotAudited}, h)
+}
+
+// addAppPage adds a path at which the web client's page is served. The page differs by path, so it is compressed for each response.
+func (s *server) addAppPage(path string, h http.HandlerFunc) {
+	s.API.Handle(api.Operation{
+		Method: http.MethodGet, Path: path, Kind: api.Web, Guard: api.Unguarded, Compressed: true,
+		Edge: api.RedirectOrServe, Tokens: api.NoTokens, Audit: api.NotAudited,
+	}, h)
 }
 
 // addMedia adds WHIP, WHEP and the HTTP stream.
