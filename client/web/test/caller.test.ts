@@ -76,3 +76,23 @@ test("an unconfirmed unmute ends with a refusal, and does not outlast a host's m
   await world.pass(8_000);
   world.session.close();
 });
+
+test("a mute holds in the room although an earlier unmute arrives after it", async () => {
+  const world = await queued(1);
+  world.change({ stage: "on" });
+  await world.pass(400);
+  await world.session.openMicrophone();
+  world.unmuteDelay = 600;
+  const mutedInRoom = () => world.session.shown.value.view?.participants[world.session.me ?? ""]?.muted;
+  void world.session.setMuted(false);
+  await world.pass(200);
+  void world.session.setMuted(true);
+  let overtaken = false;
+  world.check = () => {
+    overtaken ||= mutedInRoom() === false;
+    assert.equal(world.open, false);
+  };
+  await world.pass(4_000);
+  assert.deepEqual([overtaken, mutedInRoom()], [true, true]);
+  world.session.close();
+});

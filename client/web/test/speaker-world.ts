@@ -67,6 +67,7 @@ export class World {
   stalled = false; // the audio thread
   #stalledMs = 0;
   suspended = false; // the audio context, for example while its output device starts
+  unmuteDelay = 0; // until an unmute reaches the room
   latency = 0; // of the requests that read the clock
   capturing = true;
   otherSpeaks = false;
@@ -222,6 +223,7 @@ export class World {
       return new Response(body);
     }
     if (url.endsWith("/mute")) {
+      if (init?.method !== "POST" && this.unmuteDelay > 0) await new Promise((resolve) => setTimeout(resolve, this.unmuteDelay));
       this.change({ muted: init?.method === "POST" });
       await new Promise((resolve) => setTimeout(resolve, 3 * stepMs)); // the feed is faster than the response
     }

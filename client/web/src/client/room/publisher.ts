@@ -67,7 +67,11 @@ export class Publisher {
     else if (path.endsWith(`/participants/${encodeURIComponent(this.#session.me ?? "")}/mute`)) {
       this.#setSelfMuted(method === "POST", method !== "POST");
       if (method === "POST") return void done.catch((error: unknown) => refused(error) || (this.#muteDue = Date.now() + muteRetryMs));
-      const confirmed = () => this.#session.shown.value.selfMuted || this.#setSelfMuted(false, this.#session.shown.value.unconfirmed);
+      const confirmed = () => {
+        const { selfMuted, unconfirmed, playing } = this.#session.shown.value;
+        if (!selfMuted) this.#setSelfMuted(false, unconfirmed);
+        else if (!playing) this.#muteDue = 0; // a later mute may have reached the room first
+      };
       done.then(confirmed, () => this.#setSelfMuted(true));
     }
   }
