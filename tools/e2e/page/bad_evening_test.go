@@ -127,6 +127,8 @@ func TestBadEvening(t *testing.T) {
 	his.sees("No audio is kept unless you name a speaker.")
 	his.run(fmt.Sprintf(`(e => (e.value = %q, e.dispatchEvent(new Event("change"))))(document.querySelector("dialog select"))`, bob.User))
 	his.sees("The report can include their last minute of speech.")
+	his.press("Close") // the draft keeps the speaker
+	his.menu("Report this room")
 	his.tick("Someone is in danger")
 	his.picture("evening-report")
 	his.press("Send report")

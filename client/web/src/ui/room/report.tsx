@@ -32,16 +32,22 @@ function sendReport(session: Session, body: object): ReturnType<FormProps["repor
 /** ReportSheet reports a user to the operator. Without one, it reports the room, and offers to name a speaker. */
 export function ReportSheet({ session, person, close }: { session: Session; person: { user: string; name: string } | null; close: () => void }): JSX.Element {
   const keepsAudio = useStore(useApp().state, ({ door }) => door?.reportAudio === true);
-  const [speakers] = useState(() => (person ? [] : speakersOf(session)));
-  const [user, setUser] = useState(person?.user);
   const title = person ? text.report.title({ name: person.name }) : text.report.room;
   const subject = `${session.shown.value.view?.id} ${person?.user}`;
+  const [{ chosen }, change, discard] = useDraft(`reported speaker ${subject}`, () => ({ chosen: undefined as [string, string] | undefined }));
+  const [speakers] = useState(() => (person ? [] : [...new Map([...speakersOf(session), ...(chosen ? [chosen] : [])])])); // the chosen one may have left
+  const user = person?.user ?? chosen?.[0];
+  const report: FormProps["report"] = async (body) => {
+    const sent = await sendReport(session, { ...body, user });
+    discard();
+    return sent;
+  };
   return (
-    <ReportForm title={title} subject={subject} report={(body) => sendReport(session, { ...body, user })} close={close}>
+    <ReportForm title={title} subject={subject} report={report} close={close}>
       {speakers.length > 0 && (
         <label class="field">
           <span>{text.report.speaker}</span>
-          <select value={user ?? ""} onChange={(event) => setUser(event.currentTarget.value || undefined)}>
+          <select value={user ?? ""} onChange={(event) => change({ chosen: speakers.find(([id]) => id === event.currentTarget.value) })}>
             <option value="">{text.report.nobody}</option>
             {speakers.map(([id, name]) => (
               <option key={id} value={id} translate={false}>
