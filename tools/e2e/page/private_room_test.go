@@ -42,7 +42,9 @@ func TestPagePrivateRoom(t *testing.T) {
 	bob.press("Browse live rooms")
 	bob.sees("No room is live")
 
-	bob.open(mesh.URLs[0] + path + "#key=" + key)
+	bob.open(mesh.URLs[0] + path)
+	bob.sees("This room is not available")
+	bob.holds(`(location.hash = "key=` + key + `") !== ""`) // the whole link, pasted into the same tab
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.hears(adasVoice, true)

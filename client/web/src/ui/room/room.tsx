@@ -148,7 +148,13 @@ function MeshBan({ ban, voice }: { ban: Ban; voice: ComponentChildren }): JSX.El
 /** NoAccess is shown for a private room that does not admit the user, or does not exist. The node does not say which. */
 function NoAccess({ room }: { room: string }): JSX.Element {
   const app = useApp();
-  const { door } = useStore(app.state);
+  const { door, place, visit } = useStore(app.state);
+  // A link that differs only in its key does not load the page again.
+  const key = place.key || place.invitation;
+  const [refusedKey] = useState(key);
+  useEffect(() => {
+    if (key !== refusedKey && key !== "") app.state.set({ visit: visit + 1 });
+  }, [key]);
   return (
     <Farewell title={text.admission.unavailable} lead={text.admission.unavailableLead} below={<Successor room={room} />}>
       {door?.signIn && (
@@ -368,6 +374,7 @@ function useAnnouncedPhase(session: Session): void {
   const { phase } = session;
   const connected = useRef(false); // since the user last started listening
   useEffect(() => {
+    if (phase !== "live") for (const stale of [text.announce.live, text.announce.back]) app.unsay(stale);
     if (phase === "reconnecting" && connected.current) app.say(text.announce.reconnecting);
     if (phase === "live" && connected.current) app.say(text.announce.back);
     else if (phase === "live" && session.shown.value.view?.state !== "scheduled") app.say(text.announce.live); // a sound check has its own status
