@@ -8,9 +8,9 @@ import (
 
 // State is a room at one sequence number. The exported fields, including those of the parts, are for reading.
 //
-// A field needs no code besides its declaration. Snapshots store it under its name, starting in lower case, or under the key in its
+// A field is saved and cloned by its declaration. Snapshots store it under its name, starting in lower case, or under the key in its
 // snapshot tag. Clone copies the maps that are fields of a part. Clones share all other maps, slices and pointers, so those must never
-// be changed in place. Listeners see only what View lists.
+// be changed in place. Listeners see only what View lists. A field with a user's name, picture or text must also be cleared by EventForgotten.
 type State struct {
 	ID        rotunda.RoomID `snapshot:"id"`
 	Seq       uint64         // of the last applied event; 0 if the room does not exist yet
