@@ -1,0 +1,1 @@
+import"./chunk-G3L2ILTE.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-J2ZBCLBJ.js";import"./chunk-WXK2ZQGB.js";import"./chunk-EPZJ2U2P.js";import"./chunk-H4HIF7UY.js";import"./chunk-GIS7EAS5.js";import"./chunk-NSTB6277.js";import"./chunk-R5TV4VST.js";import"./chunk-YJOWGKRZ.js";import"./chunk-N3FYCLMO.js";import"./chunk-TEPBV4DQ.js";import"./chunk-LBSBSTHJ.js";export{a as ProfileSheet};

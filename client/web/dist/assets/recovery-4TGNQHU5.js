@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d,p as e}from"./chunk-WXK2ZQGB.js";import"./chunk-H4HIF7UY.js";import"./chunk-TEPBV4DQ.js";import"./chunk-LBSBSTHJ.js";export{c as RecoveryOffer,d as RecoverySheet,e as ReplacedLink,b as hasSavedLink,a as markUnsaved};

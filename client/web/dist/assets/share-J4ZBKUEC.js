@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-NSTB6277.js";import"./chunk-R5TV4VST.js";import"./chunk-YJOWGKRZ.js";import"./chunk-N3FYCLMO.js";import"./chunk-TEPBV4DQ.js";import"./chunk-LBSBSTHJ.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};

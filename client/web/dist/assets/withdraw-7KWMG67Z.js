@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-3IYP4JOB.js";import"./chunk-GIS7EAS5.js";import"./chunk-TEPBV4DQ.js";import"./chunk-LBSBSTHJ.js";export{b as Withdraw,c as WithdrawAfter,d as WithdrawalPage,a as useCopyWithdrawal};
