@@ -15,6 +15,9 @@ import (
 const facesInView = `(scrollTo(0, 0), (r => r.top >= 0 && r.bottom <= document.querySelector(".dock").getBoundingClientRect().top)
 	(document.querySelector(".stage .person").getBoundingClientRect()))`
 
+// spotlightIsWhole is a page script that reports whether the question and the poll are both shown without being cut off.
+const spotlightIsWhole = `(e => e.querySelectorAll(".poll-options > li").length === 6 && e.scrollHeight <= e.clientHeight)(document.querySelector(".spotlight"))`
+
 // keepsFocus presses a control with the keyboard, and waits until the focus is on an element that matches a selector.
 func (p *page) keepsFocus(name, selector string) {
 	p.t.Helper()
@@ -103,11 +106,13 @@ func TestPageHostsEvening(t *testing.T) {
 	ada.clickOn(inQuestion("the sun", "Show to everyone"))
 	ada.clickOn(inQuestion("two tides", "Finish current and show this"))
 	bob.sees("Write a question (1)")
+	bob.run(facesInView)
+	ada.run(facesInView)
 	ada.pressInDialog("Start a poll")
 	ada.keepsFocus("Start this poll", ".chip.questions")
 	bob.sees("Results appear when it closes")
-	bob.run(facesInView)
-	ada.run(facesInView)
+	bob.run(spotlightIsWhole)
+	ada.run(spotlightIsWhole)
 	bob.picture("long-spotlight-listener")
 	ada.picture("long-spotlight-host")
 
