@@ -11,8 +11,8 @@ var stylesLink = regexp.MustCompile(`<link rel="stylesheet" id="styles" href="([
 
 // withInlineStyles returns the page with its style sheet in place of the link, or nil if the bundle has no page.
 //
-// The sheet fills TCP's first window, which the page alone leaves mostly empty. That doubles the following windows, and the scripts
-// arrive a round trip sooner. Their tags must precede the sheet, whose end may need a second window.
+// The sheet fills TCP's first window, which the page alone leaves mostly empty. That enlarges the following windows, and the scripts
+// arrive sooner. Their tags must precede the sheet, whose end may need a second window.
 // A page that loads its scripts from a CDN gains nothing, and keeps the link.
 func withInlineStyles(assets map[string]*asset) *asset {
 	page := assets["/index.html"]
