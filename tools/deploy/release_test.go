@@ -122,8 +122,8 @@ func TestWindowsArchive(t *testing.T) {
 
 var link = regexp.MustCompile(`\]\(([^)\s#]+)[^)]*\)`)
 
-// codeBlock matches fenced code, in which a call of a generic function looks like a link.
-var codeBlock = regexp.MustCompile("(?ms)^ *```.*?^ *```")
+// anyCodeBlock also matches indented fences. In code, a call of a generic function looks like a link.
+var anyCodeBlock = regexp.MustCompile("(?ms)^ *```.*?^ *```")
 
 // Everything that a page of the archive links is in the archive: who unpacks a release has nothing else.
 func TestLinksLeadSomewhere(t *testing.T) {
@@ -139,7 +139,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 		if path.Ext(f) != ".md" {
 			continue
 		}
-		for _, m := range link.FindAllStringSubmatch(codeBlock.ReplaceAllString(string(data), ""), -1) {
+		for _, m := range link.FindAllStringSubmatch(anyCodeBlock.ReplaceAllString(string(data), ""), -1) {
 			if strings.Contains(m[1], ":") {
 				continue // of the web
 			}
