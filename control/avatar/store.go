@@ -39,7 +39,7 @@ const (
 	evictionsMax = 16
 )
 
-// Config is what a Store needs.
+// Config configures a Store.
 type Config struct {
 	Folder  string                  // made where it does not exist
 	Self    rotunda.NodeID          // this node, which is not asked

@@ -31,7 +31,7 @@ import (
 // retryWait is the pause after a failed watch of the log.
 const retryWait = 100 * time.Millisecond
 
-// Config is what a Directory needs. All fields but Retention are required.
+// Config configures a Directory. All fields but Retention are required.
 type Config struct {
 	Log       eventlog.Log
 	Now       func() time.Time

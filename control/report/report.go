@@ -40,7 +40,7 @@ const (
 	openLife = 180 * 24 * time.Hour
 )
 
-// Report is what somebody told the operator about a room or a person in it.
+// Report is a user's complaint to the operator about a room or a user in it.
 type Report struct {
 	ID         string         `json:"id"`
 	Order      uint64         `json:"order"` // the lowest came first

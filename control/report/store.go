@@ -38,7 +38,7 @@ type Stream interface {
 	Remove(context.Context, []Report) error
 }
 
-// Config is what a Store needs. All fields are required.
+// Config configures a Store. All fields are required.
 type Config struct {
 	Table     eventlog.Table
 	Stream    Stream

@@ -170,7 +170,7 @@ type (
 	atNode struct {
 		Node rotunda.NodeID `json:"node,omitempty"`
 	}
-	// period is the end of what an event starts or extends.
+	// period holds the end time that an event sets or extends.
 	period struct {
 		Until time.Time `json:"until,omitzero"`
 	}

@@ -37,7 +37,7 @@ type Create struct {
 // Start takes a scheduled room live.
 type Start struct{}
 
-// End ends the room for good.
+// End ends the room permanently.
 type End struct {
 	Reason    string
 	Heard     bool // Listeners is known

@@ -14,7 +14,7 @@ import (
 // Request asks to speak. Asking again changes nothing.
 type Request struct{ Note string }
 
-// Withdraw takes User's request back. A node does so for somebody who has left.
+// Withdraw cancels User's request. A node does so for a user who has left.
 type Withdraw struct {
 	User rotunda.UserID // empty: the actor
 }

@@ -9,7 +9,7 @@ import (
 const (
 	// silentLevel is the level, in -dBov, from which a packet is digital silence. A microphone is louder even in a quiet room.
 	silentLevel = 120
-	// onsetPause is how much digital silence, in ticks, shows that the sender was muted.
+	// onsetPause is the length of digital silence, in ticks, that indicates a muted sender.
 	onsetPause = 8 * frame
 )
 
