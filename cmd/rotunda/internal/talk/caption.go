@@ -42,7 +42,7 @@ as a bot, and that user's own speech is not captioned, so sign a token for a sep
   export ROTUNDA_TOKEN=$(rotunda token --sub captions --name Captions --room ROOM --caption)
 
 The command waits for a scheduled room to start, changes nodes if its node fails or is drained, and exits with
-status 0 when the room ends. See docs/use/machine-captions.md.
+status 0 when the room ends. See docs/use/captions.md.
 
 ` + cli.SecretsHelp
 
