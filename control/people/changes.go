@@ -11,7 +11,7 @@ import (
 // changedMax is the number of users and tokens above which Changes stands for all.
 const changedMax = 1000
 
-// Changes says which tokens Store.Refused may have begun to refuse.
+// Changes says which tokens Store.Refused may have begun to refuse, or whose users have left a team.
 type Changes struct {
 	All  bool // any token may be affected
 	Bans bool // a ban has begun or ended
@@ -46,14 +46,14 @@ func (p *pendingChanges) add(f Fact) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := &p.changes
-	if c.Bans = c.Bans || f.Type == FactBanned || f.Type == FactUnbanned; !restrictsTokens(f.Type) {
+	if c.Bans = c.Bans || f.Type == FactBanned || f.Type == FactUnbanned; !restrictsTokens(f.Type) && !endsMembership(f) {
 		return
 	}
 	if c.users == nil {
 		c.users, c.tokens = map[rotunda.UserID]bool{}, map[string]bool{}
 	}
 	switch {
-	case len(c.users)+len(c.tokens) >= changedMax:
+	case len(c.users)+len(c.tokens) >= changedMax, f.User.IsShow():
 		c.All = true
 	case f.Type == FactRevoked:
 		c.tokens[f.Token] = true
@@ -61,6 +61,10 @@ func (p *pendingChanges) add(f Fact) {
 		c.users[f.User] = true
 	}
 	wait.Notify(p.ready)
+}
+
+func endsMembership(f Fact) bool {
+	return f.Type == FactMember && f.Member.Role == "" || f.Type == FactForgotten && f.User.IsShow()
 }
 
 func restrictsTokens(t FactType) bool {

@@ -14,7 +14,7 @@ import (
 	"rotunda/internal/instant"
 )
 
-// Refusals is the part of the state that an edge needs to check tokens and nodes. It names no room, reason or operator.
+// Refusals is the part of the state that an edge needs to check tokens, teams and nodes. It names no room, reason or operator.
 type Refusals struct {
 	Banned    map[rotunda.UserID]time.Time `json:"banned,omitempty"`
 	Revoked   map[string]time.Time         `json:"revoked,omitempty"`
@@ -22,6 +22,7 @@ type Refusals struct {
 	Deleted   map[rotunda.UserID]time.Time `json:"deleted,omitempty"`   // profiles
 	Forgotten map[rotunda.UserID]time.Time `json:"forgotten,omitempty"` // users
 	Nodes     map[rotunda.NodeID]time.Time `json:"nodes,omitempty"`
+	Members   map[string]time.Time         `json:"members,omitempty"` // Member.Since by show/user/role
 
 	SignOutsMoved    uint64    `json:"signOutsMoved,omitempty"`
 	LastMovedSignOut time.Time `json:"lastMovedSignOut,omitzero"`
@@ -44,7 +45,7 @@ func (s *Store) RefusalsVersion() (version [2]uint64) {
 func (s *Store) Refusals() Refusals {
 	r := Refusals{
 		Banned: map[rotunda.UserID]time.Time{}, Revoked: map[string]time.Time{}, SignedOut: map[rotunda.UserID]time.Time{},
-		Deleted: map[rotunda.UserID]time.Time{}, Nodes: map[rotunda.NodeID]time.Time{},
+		Deleted: map[rotunda.UserID]time.Time{}, Nodes: map[rotunda.NodeID]time.Time{}, Members: map[string]time.Time{},
 	}
 	s.stream.View(func(logged *State) {
 		for _, st := range []*State{logged, s.over} {
@@ -58,6 +59,11 @@ func (s *Store) Refusals() Refusals {
 		for _, deleted := range []map[rotunda.UserID]time.Time{logged.Forgotten, logged.Cleared} {
 			for u := range deleted {
 				r.Deleted[u] = logged.deletedAt(u)
+			}
+		}
+		for show, t := range logged.Teams {
+			for u, m := range t.Members {
+				r.Members[string(show)+"/"+string(u)+"/"+string(m.Role)] = m.Since
 			}
 		}
 		r.Forgotten = maps.Clone(logged.Forgotten)
@@ -83,12 +89,12 @@ func (r Refusals) without(o Refusals) Refusals {
 	return Refusals{
 		Banned: without(r.Banned, o.Banned), Revoked: without(r.Revoked, o.Revoked), SignedOut: without(r.SignedOut, o.SignedOut),
 		Deleted: without(r.Deleted, o.Deleted), Forgotten: without(r.Forgotten, o.Forgotten), Nodes: without(r.Nodes, o.Nodes),
-		SignOutsMoved: r.SignOutsMoved, LastMovedSignOut: r.LastMovedSignOut,
+		Members: without(r.Members, o.Members), SignOutsMoved: r.SignOutsMoved, LastMovedSignOut: r.LastMovedSignOut,
 	}
 }
 
 func (r Refusals) empty() bool {
-	return len(r.Banned)+len(r.Revoked)+len(r.SignedOut)+len(r.Deleted)+len(r.Forgotten)+len(r.Nodes) == 0
+	return len(r.Banned)+len(r.Revoked)+len(r.SignedOut)+len(r.Deleted)+len(r.Forgotten)+len(r.Nodes)+len(r.Members) == 0
 }
 
 // Since returns the change from before to r, and whether there is any.
@@ -126,9 +132,29 @@ func (s *Store) ApplyRefusals(c RefusalChange) {
 			st.LastForgotten = instant.Later(st.LastForgotten, at)
 		}
 		applyChange(st.RevokedNodes, c.Removed.Nodes, c.Added.Nodes)
+		st.applyMembers(c.Removed.Members, c.Added.Members)
 		st.Facts, st.SignOutsMoved, st.LastMovedSignOut = facts+1, c.Added.SignOutsMoved, c.Added.LastMovedSignOut
 	})
 	s.changed.addAll()
+}
+
+// applyMembers applies a change of Refusals.Members.
+func (s *State) applyMembers(removed, added map[string]time.Time) {
+	parse := func(key string) (show, u rotunda.UserID, role TeamRole) {
+		parts := append(strings.Split(key, "/"), "", "")
+		return rotunda.UserID(parts[0]), rotunda.UserID(parts[1]), TeamRole(parts[2])
+	}
+	for key := range removed {
+		show, u, _ := parse(key)
+		s.indexMember(show, u, "")
+		if delete(s.Teams[show].Members, u); len(s.Teams[show].Members) == 0 {
+			delete(s.Teams, show)
+		}
+	}
+	for key, since := range added {
+		show, u, role := parse(key)
+		s.setMember(show, u, Member{Role: role, Since: since})
+	}
 }
 
 // RowsForEdge reads rows of the table for an edge, which may read only profiles, their deletions and sign-outs.

@@ -31,14 +31,17 @@ func (s *Store) WasErased(id rotunda.RoomID) (erased bool) {
 	return erased
 }
 
-// lostFacts returns facts that restore the bans, revocations and deletions of known that a restored stream lacks. Their IDs
+// lostFacts returns facts that restore the bans, revocations, deletions and teams of known that a restored stream lacks. Their IDs
 // are the same on all nodes.
 func lostFacts(known, restored *State, tail eventlog.Tail, now time.Time) (lost []Fact) {
 	add := func(missing bool, f Fact) {
 		if missing {
-			f.ID = factID(WithKey(context.Background(), fmt.Sprintln("restore", f.User, f.Token+string(f.Node), f.Room, f.By, f.At.UnixMilli())), f.Type)
+			f.ID = factID(WithKey(context.Background(), fmt.Sprintln("restore", f.User, f.Token+string(f.Node)+string(f.Show), f.Room, f.By, f.At.UnixMilli())), f.Type)
 			lost = append(lost, f)
 		}
+	}
+	for _, f := range lostTeamFacts(known, restored) { // first, because bans and deletions change the teams that they find
+		add(true, f)
 	}
 	lifted := liftedBans(tail)
 	for u, b := range known.Banned {

@@ -21,13 +21,18 @@ func decodeState(data []byte) (*State, error) {
 		return nil, fmt.Errorf("decode the state: %v", err)
 	}
 	if s.Profiles == nil || s.Reports == nil || s.Revoked == nil || s.SignedOut == nil || s.Banned == nil || s.Forgotten == nil || s.Cleared == nil || s.Erased == nil ||
-		s.RevokedNodes == nil {
+		s.RevokedNodes == nil || s.Teams == nil || s.Moves == nil {
 		return nil, errors.New("decode the state: a required field is missing")
 	}
 	profiles := s.Profiles
 	s.Profiles = make(map[rotunda.UserID]Profile, len(profiles))
 	for u, p := range profiles {
 		s.show(u, p)
+	}
+	for show, t := range s.Teams {
+		for u, m := range t.Members {
+			s.indexMember(show, u, m.Role)
+		}
 	}
 	return s, nil
 }

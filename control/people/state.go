@@ -28,6 +28,9 @@ const (
 	FactErased      FactType = "erased"       // Room: see Store.NoteErased
 	FactNodeRevoked FactType = "node_revoked" // Node, By
 	FactSwept       FactType = "swept"        // the retention periods are applied as of At
+	FactMember      FactType = "member"       // Show, User, Member; the first one creates the show
+	FactInvitation  FactType = "invitation"   // Show, Invitation
+	FactMove        FactType = "move"         // User, Move
 )
 
 // Fact is one entry of the chain, as it stands in the log. Which fields count follows from Type.
@@ -49,6 +52,11 @@ type Fact struct {
 	Users    []rotunda.UserID `json:"users,omitempty"`
 	SignOuts []rotunda.UserID `json:"signOuts,omitempty"`
 	Reports  []string         `json:"reports,omitempty"`
+
+	Show       rotunda.UserID `json:"show,omitempty"`
+	Member     Member         `json:"member,omitzero"`
+	Invitation Invitation     `json:"invitation,omitzero"`
+	Move       Move           `json:"move,omitzero"`
 }
 
 // State is the fold of the chain: Apply may change it and never refuses; what may be written is decided before (Store).
@@ -73,7 +81,11 @@ type State struct {
 
 	HostBans []HostBanChange `json:"hostBans,omitempty"` // the recent ones, oldest first
 
-	pictures map[avatar.Hash]picture // of the profiles
+	Teams map[rotunda.UserID]Team `json:"teams,omitempty"` // by show
+	Moves map[rotunda.UserID]Move `json:"moves,omitempty"` // by user
+
+	pictures map[avatar.Hash]picture             // of the profiles
+	shows    map[rotunda.UserID][]rotunda.UserID // of each current member of a team
 }
 
 // picture is a picture that profiles show.
@@ -89,6 +101,7 @@ func NewState() *State {
 		SignedOut: map[rotunda.UserID]time.Time{}, Banned: map[rotunda.UserID]Ban{}, pictures: map[avatar.Hash]picture{},
 		Forgotten: map[rotunda.UserID]time.Time{}, Cleared: map[rotunda.UserID]time.Time{}, Erased: map[rotunda.RoomID]time.Time{},
 		RevokedNodes: map[rotunda.NodeID]time.Time{},
+		Teams:        map[rotunda.UserID]Team{}, Moves: map[rotunda.UserID]Move{}, shows: map[rotunda.UserID][]rotunda.UserID{},
 	}
 }
 
@@ -141,8 +154,16 @@ func (s *State) Apply(f Fact) {
 		s.SignedOut[f.User] = f.At
 	case FactBanned:
 		s.Banned[f.User] = Ban{At: f.At, By: f.By, Reason: f.Reason}
+		s.applyBanToTeams(f.User, f.At)
 	case FactUnbanned:
 		delete(s.Banned, f.User)
+		s.applyBanToTeams(f.User, f.At)
+	case FactMember:
+		s.setMember(f.Show, f.User, f.Member)
+	case FactInvitation:
+		s.setInvitation(f.Show, f.Invitation)
+	case FactMove:
+		s.Moves[f.User] = f.Move
 	case FactHostBans:
 		s.HostBans = append(s.recentHostBans(f.At), HostBanChange{f.Room, f.Seq, f.At})
 	}
@@ -160,6 +181,7 @@ func (s *State) applyForgotten(f Fact) {
 	if s.Forgotten[f.User] = f.At; f.At.After(s.LastForgotten) {
 		s.LastForgotten = f.At
 	}
+	s.applyDeletionToTeams(f.User, f.At)
 }
 
 // deletedAt returns when a user's profile was last deleted, or zero.
@@ -223,6 +245,7 @@ func (s *State) sweep(now time.Time) {
 	maps.DeleteFunc(s.Cleared, func(_ rotunda.UserID, at time.Time) bool { return over(at, forgottenLife) })
 	maps.DeleteFunc(s.SignedOut, func(u rotunda.UserID, at time.Time) bool { return signOutExpired(u, at, now) })
 	maps.DeleteFunc(s.Reports, func(_ string, r report.Report) bool { return r.Expired(now) })
+	s.sweepTeams()
 }
 
 // Refused says whether the token of these claims is believed no more: the error wraps ErrRevoked or ErrBanned. A token
@@ -230,6 +253,9 @@ func (s *State) sweep(now time.Time) {
 func (s *State) Refused(c token.Claims) error {
 	if b, ok := s.Banned[c.User]; ok {
 		return &BanError{Reason: b.Reason}
+	}
+	if t, ok := s.Teams[c.User]; ok && len(s.active(c.User)) == 0 && len(t.Current()) > 0 { // a show counts as banned while all of its members are
+		return &BanError{}
 	}
 	if _, ok := s.Revoked[c.ID]; ok {
 		return ErrRevoked

@@ -15,6 +15,9 @@ func (s *State) RecordingOwner() (rotunda.UserID, string) {
 	return s.Recording.Owner, s.Recording.OwnerName
 }
 
+// ShowOrHost returns the profile whose page lists the room, and whose followers are notified of it.
+func (v Summary) ShowOrHost() rotunda.UserID { return cmp.Or(v.Show, v.Host) }
+
 // Credited returns the user under whose name lists and link previews show the room. That is the owner of its replay if other users can
 // play it, and otherwise its host.
 func (v Summary) Credited() (rotunda.UserID, string) {

@@ -24,6 +24,9 @@ type State struct {
 	Setup       Setup
 	Series      Series
 
+	Show     rotunda.UserID // the show that owns the room; empty if a person does
+	ShowName string
+
 	fixedPart
 	detailsPart
 	hostPart

@@ -379,6 +379,9 @@ type Summary struct {
 
 	Origin rotunda.NodeID `json:"origin,omitempty" doc:"The node whose URL links to the room have. See origins in getDoor." example:"eu-west-1"`
 
+	Show     rotunda.UserID `json:"show,omitempty" doc:"The show that owns the room, if there is one." example:"show_k3v7q7m2x4abk3v7q7m2x4abcd"`
+	ShowName string         `json:"showName,omitempty" doc:"The name of that show." example:"Tide Tables"`
+
 	Cancelled bool   `json:"cancelled,omitempty" doc:"Whether the room ended without having started. Its state is ended." example:"true"`
 	Repeat    Repeat `json:"repeat,omitzero" required:"false" doc:"The schedule of a recurring room. Omitted after the series has stopped or the next occurrence has been created."`
 	Series    string `json:"series,omitempty" doc:"An identifier that all occurrences of a recurring room share." example:"q1Zk3v9q7m2x4abC"`
@@ -447,6 +450,7 @@ func (s *State) Summary() Summary {
 		HostName: s.stage[s.Host].Name, Home: s.Home, Standby: s.Standby.Node, Speakers: s.floorSize(), Locked: s.Locked(), Regions: slices.Clone(s.Fence), Barred: s.bars(),
 	}
 	v.Backstage, v.Owner, v.Origin = s.Backstage(), s.StandIn.For, s.Origin
+	v.Show, v.ShowName = s.Show, s.ShowName
 	if s.Visibility() != Public {
 		v.Visibility, v.Creator = s.Visibility(), s.Admission.Creator
 	}

@@ -155,6 +155,9 @@ func (c Claims) valid() error {
 			return fmt.Errorf("%s %.80q must be 1 to 64 characters from a–z, A–Z, 0–9 and [-_.:]", id.name, id.value)
 		}
 	}
+	if c.User.IsShow() {
+		return fmt.Errorf("sub %q is the ID of a show; use the ID of a member of its team", string(c.User))
+	}
 	if c.Room != "" && c.Room.Valid() != nil {
 		return fmt.Errorf("room %.80q is not a valid room ID", string(c.Room))
 	}
