@@ -63,7 +63,7 @@ func TestLongRoom(t *testing.T) {
 		}
 		seen := map[rotunda.UserID]bool{}
 		for after := uint64(0); ; {
-			events, err := two.Record(t.Context(), id, after)
+			events, err := two.Record(t.Context(), id, after, 200)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -92,7 +92,7 @@ func TestLongRoom(t *testing.T) {
 				t.Errorf("the latest events of %q up to 35 concern %v, %v; want %q", user, users, err, wantUsers)
 			}
 		}
-		if _, err := two.Record(t.Context(), "nosuchroom00", 0); !errors.Is(err, ErrUnknownRoom) {
+		if _, err := two.Record(t.Context(), "nosuchroom00", 0, 200); !errors.Is(err, ErrUnknownRoom) {
 			t.Errorf("record of an unknown room: %v", err)
 		}
 
@@ -300,7 +300,7 @@ func TestRetired(t *testing.T) {
 		if s := two.get(id); s.Phase != room.Ended {
 			t.Errorf("state %s", s.Phase)
 		}
-		if events, err := two.Record(t.Context(), id, 0); err != nil || len(events) < 2 {
+		if events, err := two.Record(t.Context(), id, 0, 200); err != nil || len(events) < 2 {
 			t.Errorf("record: %v, %v", events, err)
 		}
 	})
@@ -355,7 +355,7 @@ func TestDamagedRecordIsNotReturned(t *testing.T) {
 		n := start(t, log, "n1")
 		synctest.Wait()
 		id := n.busy(3*compactedEvery + 10)
-		if events, err := n.Record(t.Context(), id, 0); !errors.Is(err, eventlog.ErrBroken) {
+		if events, err := n.Record(t.Context(), id, 0, 200); !errors.Is(err, eventlog.ErrBroken) {
 			t.Errorf("Record = %d events, %v; want ErrBroken", len(events), err)
 		}
 		if events, err := n.LatestRecord(t.Context(), id, 35, "troll10", 1); !errors.Is(err, eventlog.ErrBroken) {

@@ -12,9 +12,6 @@ import (
 	"rotunda/control/room"
 )
 
-// recordMax is how many events of the record one call returns.
-const recordMax = 200
-
 // keeps returns a filter for the entries that survive compaction: the moderation record, and entries that cannot be read.
 func (c *Control) keeps(id rotunda.RoomID) func(eventlog.Entry) bool {
 	return func(entry eventlog.Entry) bool {
@@ -23,9 +20,9 @@ func (c *Control) keeps(id rotunda.RoomID) func(eventlog.Entry) bool {
 	}
 }
 
-// Record returns events of a room's moderation record after a sequence number, in their order: some, and none after the
-// last. Errors: ErrUnknownRoom, ErrUnavailable.
-func (c *Control) Record(ctx context.Context, id rotunda.RoomID, after uint64) (out []room.Event, err error) {
+// Record returns the first n events of a room's moderation record after a sequence number, in their order.
+// Errors: ErrUnknownRoom, ErrUnavailable.
+func (c *Control) Record(ctx context.Context, id rotunda.RoomID, after uint64, n int) (out []room.Event, err error) {
 	err = c.readRecord(ctx, id, func() { out = nil }, func(part eventlog.Segment) (more bool, err error) {
 		for _, entry := range part.Kept {
 			if entry.Seq <= after {
@@ -36,9 +33,10 @@ func (c *Control) Record(ctx context.Context, id rotunda.RoomID, after uint64) (
 				return false, err
 			}
 			if e.Recorded() {
-				if out = append(out, e); len(out) == recordMax {
-					return false, nil
-				}
+				out = append(out, e)
+			}
+			if len(out) == n {
+				return false, nil
 			}
 		}
 		return true, nil

@@ -76,7 +76,7 @@ func TestRetention(t *testing.T) {
 		if len(left) >= before || strings.Contains(left, "about tides") || !strings.Contains(left, "Later.") || !strings.Contains(left, "Whispers") {
 			t.Errorf("%d of %d bytes are left: %.300s", len(left), before, left)
 		}
-		if events, err := nodes[1].Record(t.Context(), id, 0); err != nil || len(events) != 102 {
+		if events, err := nodes[1].Record(t.Context(), id, 0, 200); err != nil || len(events) != 102 {
 			t.Errorf("the record has %d events, %v", len(events), err)
 		}
 		time.Sleep(keep.Keep + expiryEvery)
@@ -111,7 +111,7 @@ func TestRoomsAreKept(t *testing.T) {
 		if s := n.get(id); s.Details.Title != "Whispers" || !s.Erased.At.IsZero() {
 			t.Errorf("a day later: got details %+v and erased %+v, want an unchanged room", s.Details, s.Erased)
 		}
-		if events, err := n.Record(t.Context(), id, 0); err != nil || len(events) == 0 {
+		if events, err := n.Record(t.Context(), id, 0, 200); err != nil || len(events) == 0 {
 			t.Errorf("a day later the record has %d events, %v", len(events), err)
 		}
 	})

@@ -153,7 +153,7 @@ func fencedRoomIsSealed(t *testing.T, log *faulty) {
 	if _, err := out.Do(t.Context(), id, host, room.Edit{Title: &title}); !errors.As(err, &outside) {
 		t.Errorf("outside, a command: %v", err)
 	}
-	if _, err := out.Record(t.Context(), id, 0); !errors.As(err, &outside) {
+	if _, err := out.Record(t.Context(), id, 0, 200); !errors.As(err, &outside) {
 		t.Errorf("outside, the record: %v", err)
 	}
 	waitFor("outside knows the fence", func() bool { f, known := out.Fence(id); return known && len(f) == 2 })
@@ -179,7 +179,7 @@ func fencedRoomIsSealed(t *testing.T, log *faulty) {
 		rooms := late.Directory.Rooms()
 		return len(rooms) == 1 && strings.HasPrefix(rooms[0].Title, "Secret title") && len(rooms[0].Regions) == 2
 	})
-	events, err := late.Record(t.Context(), id, 0)
+	events, err := late.Record(t.Context(), id, 0, 200)
 	if err != nil || len(events) == 0 || !events[0].Is[room.EventCreated]() {
 		t.Errorf("record: %d, %v", len(events), err)
 	}

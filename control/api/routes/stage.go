@@ -251,7 +251,10 @@ func (a *routes) moderatedRoom(ctx context.Context, id rotunda.RoomID, action st
 	return s, nil
 }
 
-// getLog is the moderation record as its reader may see it; what is not for them is left out.
+// logReadMin is the least number of events that getLog reads at once. It bounds the number of reads if most events are withheld.
+const logReadMin = 50
+
+// getLog returns the part of the moderation record that its reader may see.
 func (a *routes) getLog(ctx context.Context, in *logCall) (*api.PageOf[logBody], error) {
 	c, id := api.ClaimsOf(ctx), rotunda.RoomID(in.Room)
 	s, err := a.moderatedRoom(ctx, id, "read the moderation log")
@@ -270,7 +273,7 @@ func (a *routes) getLog(ctx context.Context, in *logCall) (*api.PageOf[logBody],
 	}
 	out := &api.PageOf[logBody]{Body: logBody{Events: []decision{}}}
 	for { // a part of the record may hold nothing for this reader
-		events, err := a.cfg.Control.Record(ctx, id, after)
+		events, err := a.cfg.Control.Record(ctx, id, after, max(logReadMin, in.Limit+1))
 		if err != nil || len(events) == 0 {
 			return out, err
 		}
