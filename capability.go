@@ -14,6 +14,8 @@ const (
 
 	// CapabilityForget nodes know room.EventForgotten. An older node would write the name back into the summary of the room.
 	CapabilityForget Capability = 17
+	// CapabilitySeriesBans nodes know room.EventSeries.Bans. An older node would admit the users whom a series has banned.
+	CapabilitySeriesBans Capability = 17
 	// CapabilityShows nodes know teams and the rooms of shows. An older node would drop both when it compacts the log.
 	CapabilityShows Capability = 17
 )

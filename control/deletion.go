@@ -69,14 +69,19 @@ func (c *Control) applyDeletions(ctx context.Context, s *room.State) error {
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
 	for _, cmd := range pending {
-		cmd.KeepName = c.cfg.Neighbours != nil && slices.ContainsFunc(c.cfg.Neighbours.Members(), func(m rotunda.Member) bool {
-			return m.State.Up() && m.Capability < rotunda.CapabilityForget
-		})
+		cmd.KeepName = c.someNodeLacks(rotunda.CapabilityForget)
 		if _, err := c.Do(own, s.ID, room.Actor{System: true}, cmd); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// someNodeLacks reports whether a live node has less than the given capability.
+func (c *Control) someNodeLacks(needed rotunda.Capability) bool {
+	return c.cfg.Neighbours != nil && slices.ContainsFunc(c.cfg.Neighbours.Members(), func(m rotunda.Member) bool {
+		return m.State.Up() && m.Capability < needed
+	})
 }
 
 // currentForReader returns a room's state after its pending deletions. The reader of a live room never waits for them, and a failure does not

@@ -117,6 +117,7 @@ func (m *maintenance) createNext(ctx context.Context, s *room.State) (rotunda.Ro
 			return "", err
 		}
 	}
+	cmd.OlderNodes = m.c.someNodeLacks(rotunda.CapabilitySeriesBans)
 	cmd.Record = cmd.Record && m.cfg.RecordingAllowed
 	id, _, err := m.c.Create(WithKey(ctx, "series "+s.Series.Seed+" after "+string(s.ID)), host, cmd)
 	return id, err

@@ -25,17 +25,17 @@ const MembersMax = 200
 // Admission holds a room's visibility and, for a private room, who may enter. It is zero for a room that has always been public.
 type Admission struct {
 	Unlisted bool             `json:"unlisted,omitempty"`
-	Creator  rotunda.UserID   `json:"creator,omitempty"`  // keeps access after transferring the room to another host
-	SignedIn bool             `json:"signedIn,omitempty"` // everyone who is not a guest may enter
-	Members  []rotunda.UserID `json:"members,omitempty"`  // sorted; never changed in place
-	Link     string           `json:"link,omitempty"`     // hash of the invitation link's key; empty: there is no link
+	Creator  rotunda.UserID   `json:"creator,omitempty"`              // keeps access after transferring the room to another host
+	SignedIn bool             `json:"signedIn,omitempty"`             // everyone who is not a guest may enter
+	Members  []rotunda.UserID `json:"members,omitempty"`              // sorted; never changed in place
+	Link     string           `json:"link,omitempty" series:"partly"` // hash of the invitation link's key; empty: there is no link
 
 	WasPublic bool `json:"wasPublic,omitempty"` // the room or its series was listed before it became unlisted
 
 	// The following lists have the oldest entry first, and are never changed in place.
-	Retired  []RetiredLink    `json:"retired,omitempty"`
-	Excluded []rotunda.UserID `json:"excluded,omitempty"` // banned from a later occurrence, so Retired does not admit them
-	Revoked  []string         `json:"revoked,omitempty"`  // hashes of the links that end in all occurrences; see FollowLinks
+	Retired  []RetiredLink    `json:"retired,omitempty" series:"partly"`
+	Excluded []rotunda.UserID `json:"excluded,omitempty" series:"-"` // banned from a later occurrence, so Retired does not admit them
+	Revoked  []string         `json:"revoked,omitempty" series:"-"`  // hashes of the links that end in all occurrences; see FollowLinks
 }
 
 func (a Admission) equal(o Admission) bool {

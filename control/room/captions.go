@@ -9,12 +9,12 @@ import (
 	"rotunda/control/caption"
 )
 
-// Captions holds a room's caption settings. The lines themselves are not in the log.
+// Captions holds a room's caption settings. The lines themselves are not in the log. The next occurrence of a series inherits the settings.
 type Captions struct {
-	Languages  []string `json:"languages,omitempty"`  // in which lines were posted, in order of first use; never changed in place
-	Recognizer bool     `json:"recognizer,omitempty"` // the mesh's recognizer is switched on
-	Language   string   `json:"language,omitempty"`   // see State.CaptionLanguage
-	KeyHash    string   `json:"keyHash,omitempty"`    // of the caption URL's key; empty: there is no URL
+	Languages  []string `json:"languages,omitempty" series:"-"`    // in which lines were posted, in order of first use; never changed in place
+	Recognizer bool     `json:"recognizer,omitempty"`              // the mesh's recognizer is switched on
+	Language   string   `json:"language,omitempty"`                // see State.CaptionLanguage
+	KeyHash    string   `json:"keyHash,omitempty" series:"partly"` // of the caption URL's key; empty: there is no URL
 }
 
 // InUse reports whether the room has captions or is set up to receive them.
@@ -116,10 +116,14 @@ func init() {
 // EventCaptions replaces the caption settings. A node may give the reason RoleEnded.
 type EventCaptions struct {
 	cause
+	scope
 	Captions Captions `json:"captions"`
 }
 
+func (e *EventCaptions) prepare(d *draft) { e.Confined = d.confined() }
+
 func (e EventCaptions) apply(s *State, h Header) {
+	s.trackOwnerSettings(h.By, e.Confined || e.Reason == RoleEnded, func(own *OwnerSettings) { mergeChanges(&own.Captions, s.Captions, e.Captions) })
 	s.trackIssue(h, CaptionURL, e.Captions.KeyHash, e.Reason)
 	s.Captions = e.Captions
 }

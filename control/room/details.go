@@ -30,7 +30,7 @@ type Details struct {
 	Mode        Mode      `json:"mode"`
 	Tags        []string  `json:"tags,omitempty"` // never changed in place
 	Language    string    `json:"language,omitempty"`
-	StartsAt    time.Time `json:"startsAt,omitzero"` // zero: not scheduled
+	StartsAt    time.Time `json:"startsAt,omitzero" series:"-"` // zero: not scheduled
 	Policy      Policy    `json:"policy"`
 
 	Askers []rotunda.UserID `json:"askers,omitempty"` // who may ask where Policy.Requests is Listed; never changed in place

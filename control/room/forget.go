@@ -56,7 +56,9 @@ func (s *State) known(visit func(u rotunda.UserID, since time.Time)) {
 		visit(a.User, a.At)
 	}
 	for r := range s.removed.users.all {
-		visit(r.User, r.At)
+		if r.Name != "" || !r.At.Before(s.CreatedAt) { // an earlier occurrence may have removed the name of an inherited ban
+			visit(r.User, r.At)
+		}
 	}
 	for u, w := range s.warnings {
 		visit(u, w.At)

@@ -27,8 +27,18 @@ var ErrNoChannel = errors.New("no such language")
 // The assignment continues if the interpreter leaves the stage voluntarily, so that a client which restarts does not
 // speak on the floor. Every change of an assignment mutes the user.
 type Interpretation struct {
-	Languages    []string                  `json:"languages,omitempty"`    // canonical tags, in the order in which they were added
-	Interpreters map[rotunda.UserID]string `json:"interpreters,omitempty"` // the language of each assigned user
+	Languages    []string                  `json:"languages,omitempty"`               // canonical tags, in the order in which they were added
+	Interpreters map[rotunda.UserID]string `json:"interpreters,omitempty" series:"-"` // the language of each assigned user
+}
+
+// setChannel adds or removes a language. It adds none beyond LanguagesMax.
+func (in *Interpretation) setChannel(language string, on bool) {
+	switch {
+	case !on:
+		in.Languages = without(in.Languages, func(l string) bool { return l == language })
+	case !slices.Contains(in.Languages, language) && len(in.Languages) < LanguagesMax:
+		in.Languages = append(slices.Clone(in.Languages), language)
+	}
 }
 
 // Interprets returns the language into which u interprets, or "" if u is not an interpreter.

@@ -129,19 +129,28 @@ type channel struct {
 	Language string `json:"language,omitempty"`
 }
 
-// EventLanguageAdded adds an interpretation channel.
-type EventLanguageAdded struct{ channel }
-
-func (e EventLanguageAdded) apply(s *State, _ Header) {
-	s.Interpretation.Languages = append(slices.Clone(s.Interpretation.Languages), e.Language)
+// channelChange is the addition or removal of a channel.
+type channelChange struct {
+	channel
+	scope
 }
+
+func (c *channelChange) prepare(d *draft) { c.Confined = d.confined() }
+
+func (c channelChange) set(s *State, h Header, on bool) {
+	s.trackOwnerSettings(h.By, c.Confined, func(own *OwnerSettings) { own.Interpretation.setChannel(c.Language, on) })
+	s.Interpretation.setChannel(c.Language, on)
+}
+
+// EventLanguageAdded adds an interpretation channel.
+type EventLanguageAdded struct{ channelChange }
+
+func (e EventLanguageAdded) apply(s *State, h Header) { e.set(s, h, true) }
 
 // EventLanguageRemoved removes an interpretation channel.
-type EventLanguageRemoved struct{ channel }
+type EventLanguageRemoved struct{ channelChange }
 
-func (e EventLanguageRemoved) apply(s *State, _ Header) {
-	s.Interpretation.Languages = without(s.Interpretation.Languages, func(l string) bool { return l == e.Language })
-}
+func (e EventLanguageRemoved) apply(s *State, h Header) { e.set(s, h, false) }
 
 // EventInterpreterAssigned assigns a user to a channel.
 type EventInterpreterAssigned struct {

@@ -30,6 +30,7 @@ type Create struct {
 	Host        AssignedHost   // the zero value makes the actor the host
 	Record      bool           // switch recording on
 	Attendance  bool           // keep attendance
+	OlderNodes  bool           // some nodes lack rotunda.CapabilitySeriesBans
 
 	inherited *inheritance // set by State.NextOccurrence
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"time"
 
 	"rotunda"
@@ -18,8 +17,6 @@ const (
 	// by one for every burstRefill that an occurrence lasts. Without it, skipping in a loop would create unlimited rooms.
 	BurstMax    = 60
 	burstRefill = 12 * time.Hour
-	// InheritedBansMax is how many bans an occurrence inherits, the most recent first. They must fit into one append.
-	InheritedBansMax = 90
 )
 
 var errNotSeriesOwner = fmt.Errorf("only the owner of the series can change it: %w", ErrForbidden)
@@ -141,9 +138,12 @@ func (s *State) NextOccurrence(now time.Time, gone func(u rotunda.UserID, since 
 		return Actor{}, Create{}, false, err
 	}
 	own := s.ownerSettings()
-	in := &inheritance{series: series, setup: s.Setup, policy: own.Details.Policy, admission: own.Admission}
+	in := &inheritance{
+		series: series, setup: s.Setup, policy: own.Details.Policy, admission: inheritable(own.Admission),
+		captions: own.Captions, interpretation: own.Interpretation, bans: s.seriesBans(),
+	}
 	in.cohosts = s.inheritedCohosts(in.policy, gone)
-	in.bans = s.inheritedBans(min(InheritedBansMax, inheritedUsersMax-len(in.cohosts)))
+	in.inheritCaptionURL(s)
 	in.inheritLink(s)
 	in.entrants = s.entrantsOf(append(in.admission.links(), in.cohostLink))
 
@@ -151,58 +151,6 @@ func (s *State) NextOccurrence(now time.Time, gone func(u rotunda.UserID, since 
 	cmd.inherit(own.Details, s.Setup, s.fixedPart)
 	host = Actor{User: series.Repeat.Host, Name: s.called(series.Repeat.Host, "")}
 	return host, cmd, true, nil
-}
-
-// inherit copies each field of the parts to the field of c that has the same name and type. A series therefore keeps a new option by default.
-func (c *Create) inherit(parts ...any) {
-	for _, part := range parts {
-		for field, value := range reflect.ValueOf(part).Fields() {
-			option := reflect.ValueOf(c).Elem().FieldByName(field.Name)
-			if option.CanSet() && option.Type() == field.Type {
-				option.Set(value)
-			}
-		}
-	}
-}
-
-// inheritance is the state that an occurrence takes from the previous one and that users cannot pass to Create.
-type inheritance struct {
-	series    Series
-	setup     Setup
-	policy    Policy
-	admission Admission
-	entrants  Entrants
-	bans      []EventRemoved
-	cohosts   []EventRole
-
-	cohostLink string // hash of an invitation link that the co-host linkIssuer created; admission then has no link
-	linkIssuer rotunda.UserID
-}
-
-// inheritedBans returns the events that ban users from the next occurrence. Bans from all rooms of the series' host
-// apply there anyway.
-func (s *State) inheritedBans(limit int) []EventRemoved {
-	host := s.Series.Repeat.Host
-	var bans []EventRemoved
-	for r := range s.removed.bans.all {
-		if u := r.User; !r.Confined && r.Bar != host && u != host && len(bans) < limit {
-			bans = append(bans, EventRemoved{User: u, Name: r.Name, Ban: true, Reason: r.Reason, Network: r.Network})
-		}
-	}
-	return bans
-}
-
-// joinSeries adds the events that make a newly created room an occurrence of a series, if it is one.
-func (c Create) joinSeries(d *draft) error {
-	if c.inherited != nil {
-		d.emitAsNode(EventSeries{Series: &c.inherited.series, Entrants: c.inherited.entrants})
-		for _, ban := range c.inherited.bans {
-			d.emitAsNode(ban)
-		}
-		c.inherited.appointCohosts(d)
-		return nil
-	}
-	return c.Repeat.decide(d)
 }
 
 // summarizeSeries adds the series to a summary, unless the host's bans leave no space for it. The series then still
@@ -223,13 +171,15 @@ func init() {
 
 // EventSeries replaces the series or Setup.Record. The owner's settings and the temporary co-hosts remain while the series is active.
 type EventSeries struct {
-	Series       *Series  `json:"series,omitempty"`
-	RecordSeries *bool    `json:"recordSeries,omitempty"`
-	Entrants     Entrants `json:"entrants,omitempty"` // inherited from the previous occurrence
+	Series       *Series     `json:"series,omitempty"`
+	RecordSeries *bool       `json:"recordSeries,omitempty"`
+	Entrants     Entrants    `json:"entrants,omitempty"` // inherited from the previous occurrence
+	Bans         []SeriesBan `json:"bans,omitempty"`     // also inherited
 }
 
 func (e EventSeries) apply(s *State, _ Header) {
 	s.addEntrants(e.Entrants)
+	s.addBans(e.Bans)
 	was := s.Series
 	replace(&s.Series, e.Series)
 	replace(&s.Setup.Record, e.RecordSeries)

@@ -7,13 +7,8 @@ import (
 	"rotunda"
 )
 
-const (
-	// InheritedCohostsMax is how many co-hosts an occurrence inherits, the earliest appointed first.
-	InheritedCohostsMax = 20
-	// inheritedUsersMax limits the inherited co-hosts and bans together, so that an occurrence's first events fit into one
-	// append.
-	inheritedUsersMax = 94
-)
+// InheritedCohostsMax is how many co-hosts an occurrence inherits, the earliest appointed first.
+const InheritedCohostsMax = 20
 
 // trackCohosts updates Series.Temporary before u gets a role. appointed is set if u becomes a co-host of the whole series. Such a
 // co-host stays one while they stand in as host.
@@ -45,7 +40,7 @@ func (s *State) inheritedCohosts(p Policy, gone func(rotunda.UserID, time.Time) 
 // occurrence, and with it a link that ended with that role. A retired link stays so, unless the ban ends with this room.
 func (in *inheritance) inheritLink(s *State) {
 	owner, issuer, link := s.Series.Repeat.Host, s.Issuer(InvitationLink), s.Admission.Link
-	in.admission.Retired, in.admission.Revoked = nil, nil
+	in.admission.Retired = nil
 	for _, l := range s.Admission.Retired {
 		switch {
 		case l.Speaker:
@@ -61,24 +56,21 @@ func (in *inheritance) inheritLink(s *State) {
 		in.admission.Link = link
 	default:
 		in.admission.Link = ""
-		if slices.ContainsFunc(in.cohosts, func(e EventRole) bool { return e.User == issuer }) {
+		if in.hasCohost(issuer) {
 			in.cohostLink, in.linkIssuer = link, issuer
 		}
 	}
 }
 
-// appointCohosts adds the events that give a new occurrence its co-hosts, and the invitation link if one of them created
-// it. That event is attributed to the co-host, so that the link still ends with their role.
+// appointCohosts adds the events that give a new occurrence its co-hosts, and the invitation link if one of them created it.
 func (in *inheritance) appointCohosts(d *draft) {
 	for _, e := range in.cohosts {
 		e.SSRC = d.ssrc(e.User)
 		d.emitAsNode(e)
 	}
-	if in.cohostLink == "" {
-		return
+	if in.cohostLink != "" {
+		next := d.Admission
+		next.Link = in.cohostLink
+		d.emitAs(in.linkIssuer, EventAdmission{Admission: next})
 	}
-	next, creator := d.Admission, d.actor
-	next.Link, d.actor = in.cohostLink, Actor{User: in.linkIssuer}
-	d.emit(EventAdmission{Admission: next})
-	d.actor = creator
 }

@@ -1,7 +1,6 @@
 package room
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -92,25 +91,5 @@ func TestOccurrenceInheritsTheInvitationLink(t *testing.T) {
 				st.advance(st.s.Details.StartsAt.AddDate(0, 0, 7).Format(time.RFC3339))
 			}
 		})
-	}
-}
-
-// seriesTest.do checks that the events fit into one append.
-func TestLargestInheritance(t *testing.T) {
-	st := newSeriesTest(t, "pv-a", Weekly, Create{
-		Mode: "rotation", Record: true, Policy: PolicyEdit{"cohostsMax": 30, "speakersMax": 40}, Admission: SetAdmission{Visibility: new(Private)},
-	})
-	for i := range InheritedCohostsMax + 1 {
-		st.do(Actor{User: rotunda.UserID(fmt.Sprint("cohost", i)), Role: rotunda.Speaker, Grant: true}, Claim{})
-		st.appoint("ada", rotunda.Cohost, rotunda.UserID(fmt.Sprint("cohost", i)))
-	}
-	for i := range InheritedBansMax {
-		st.do(who("ada"), Remove{User: rotunda.UserID(fmt.Sprint("troll", i)), Ban: true})
-	}
-	st.do(who("cohost0"), SetAdmission{Key: new(linkKey)})
-	st.do(who("ada"), End{})
-	st.advance("2027-01-12T18:00:00Z")
-	if cohosts, bans := st.s.cohosts(""), st.s.bans(); cohosts != InheritedCohostsMax || cohosts+bans != inheritedUsersMax {
-		t.Errorf("%d co-hosts and %d bans were inherited", cohosts, bans)
 	}
 }

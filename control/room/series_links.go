@@ -9,6 +9,9 @@ import (
 // revokedMax limits the revoked links that an occurrence remembers. The most recent are kept.
 const revokedMax = 32
 
+// excludedMax limits Admission.Excluded, so that it fits into an event with the entrants. Beyond it, the retired links end for all users.
+const excludedMax = 100
+
 // ReasonSeries is the reason of an event that ends a link because it has ended in another occurrence.
 const ReasonSeries = "series"
 
@@ -39,7 +42,7 @@ func (s *State) EndedLinks() (c FollowLinks, ok bool) {
 	c.Revoked, c.Retired = s.Admission.Revoked, without(s.Admission.Retired, func(l RetiredLink) bool { return l.Confined || l.Speaker })
 	if len(c.Retired) > 0 {
 		c.Entrants = s.entrantsOf(Admission{Retired: c.Retired}.links())
-		for _, ban := range s.inheritedBans(InheritedBansMax) {
+		for _, ban := range s.seriesBans() {
 			c.Banned = append(c.Banned, ban.User)
 		}
 	}
@@ -73,8 +76,13 @@ func (c FollowLinks) decide(d *draft) error {
 			entrants = Entrants{l.Hash: c.Entrants[l.Hash]}
 		}
 		if slices.Contains(next.links(), l.Hash) {
-			next.Excluded = c.Banned
+			next.Excluded = without(c.Banned, func(u rotunda.UserID) bool {
+				return !slices.Contains(entrants[d.Admission.Link], u) && !slices.ContainsFunc(next.links(), func(link string) bool { return d.Entered(u, link) })
+			})
 		}
+	}
+	if len(next.Excluded) > excludedMax {
+		next.Retired, next.Excluded = nil, nil
 	}
 	if !next.equal(d.Admission) {
 		d.emit(EventAdmission{Admission: next, Entrants: entrants, Reason: ReasonSeries})

@@ -9,11 +9,13 @@ import (
 
 // OwnerSettings is the settings of a recurring room without the changes that co-hosts, substitute hosts and room tokens have made.
 // Their changes apply to one occurrence only, because later ones are published under the owner's name.
-// The invitation link is an exception; see inheritLink.
+// The invitation link and the caption URL are exceptions; see inheritLink.
 // A State never modifies its OwnerSettings in place.
 type OwnerSettings struct {
-	Details   Details   `json:"details"`
-	Admission Admission `json:"admission,omitzero"`
+	Details        Details        `json:"details"`
+	Admission      Admission      `json:"admission,omitzero"`
+	Captions       Captions       `json:"captions,omitzero"`
+	Interpretation Interpretation `json:"interpretation,omitzero"`
 }
 
 // confined reports whether the actor's changes must stay in this occurrence.
@@ -26,7 +28,7 @@ func (s *State) ownerSettings() OwnerSettings {
 	if s.Series.Owner != nil {
 		return *s.Series.Owner
 	}
-	own := OwnerSettings{s.Details, s.Admission}
+	own := OwnerSettings{s.Details, s.Admission, inheritable(s.Captions), inheritable(s.Interpretation)}
 	own.Details.Title = s.ownTitle()
 	return own
 }
@@ -49,36 +51,20 @@ func (s *State) trackOwnerSettings(by rotunda.UserID, confined bool, merge func(
 }
 
 func (o *OwnerSettings) mergeDetails(was, now Details) {
-	d := &o.Details
-	mergeField(&d.Title, was.Title, now.Title)
-	mergeField(&d.Description, was.Description, now.Description)
-	mergeField(&d.Rules, was.Rules, now.Rules)
-	mergeField(&d.Language, was.Language, now.Language)
-	if !slices.Equal(was.Tags, now.Tags) {
-		d.Tags = now.Tags
-	}
+	d, askers := &o.Details, o.Details.Askers
+	mergeChanges(d, was, now)
 	if was.Mode != now.Mode || was.Policy != now.Policy { // they depend on each other
 		d.Mode, d.Policy = now.Mode, now.Policy
 	}
-	d.Askers = mergeUsers(d.Askers, was.Askers, now.Askers, AskersMax)
+	d.Askers = mergeUsers(askers, was.Askers, now.Askers, AskersMax)
 }
 
 func (o *OwnerSettings) mergeAdmission(was, now Admission, owner rotunda.UserID) {
-	a := &o.Admission
-	mergeField(&a.Unlisted, was.Unlisted, now.Unlisted)
-	mergeField(&a.WasPublic, was.WasPublic, now.WasPublic)
-	mergeField(&a.SignedIn, was.SignedIn, now.SignedIn)
-	mergeField(&a.Link, was.Link, now.Link)
-	a.Members = mergeUsers(a.Members, was.Members, now.Members, MembersMax)
+	a, members := &o.Admission, o.Admission.Members
+	mergeChanges(a, was, now)
+	a.Members = mergeUsers(members, was.Members, now.Members, MembersMax)
 	if a.Unlisted {
 		a.Creator = cmp.Or(a.Creator, owner) // Create stores an admission only if it has a creator
-	}
-}
-
-// mergeField sets *own to now if now differs from was.
-func mergeField[T comparable](own *T, was, now T) {
-	if was != now {
-		*own = now
 	}
 }
 

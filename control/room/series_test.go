@@ -159,7 +159,7 @@ func TestOccurrenceInheritsSettings(t *testing.T) {
 		Admission: SetAdmission{Visibility: new(Private), SignedIn: new(true), Members: &[]rotunda.UserID{"bob"}, Key: new(linkKey)},
 	})
 	st.do(Actor{User: "ada", Name: "Ada"}, Start{})
-	for i := range InheritedBansMax + 5 {
+	for i := range 95 {
 		st.now = st.now.Add(time.Second)
 		st.do(who("ada"), Remove{User: rotunda.UserID(fmt.Sprint("troll", i)), Ban: true})
 	}
@@ -187,8 +187,8 @@ func TestOccurrenceInheritsSettings(t *testing.T) {
 	if v := st.s.Summary(); v.Host != "ada" || v.HostName != "Ada" || v.Speakers != 1 || v.Repeat.Rule != Weekly {
 		t.Errorf("summary = %+v, want a weekly room with only Ada on stage", v)
 	}
-	if s := st.s; !s.Banned("troll5") || s.Banned("troll4") || s.Banned("loud") || s.Banned("ada") {
-		t.Errorf("inherited bans = %v, want the latest %d", s.removed.byUser(), InheritedBansMax)
+	if s := st.s; s.bans() != 95 || !s.Banned("troll0") || s.Banned("loud") || s.Banned("ada") {
+		t.Errorf("inherited bans = %v, want the 95 trolls", s.removed.byUser())
 	}
 }
 

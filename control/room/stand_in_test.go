@@ -47,7 +47,7 @@ func (st *seriesTest) legacy() string {
 	_, next, _, _ := s.NextOccurrence(st.now, nil)
 	d, in := s.Details, next.inherited
 	return fmt.Sprint(s.Host, s.Erased, s.Recording.Owner, s.Recording.Edit, s.Recording.DeletedAt, s.Admission, s.bars(), s.bans(), s.Chapters(), s.Series.Repeat,
-		len(s.Polls.All), d.Title, d.Description, d.Rules, d.Tags, d.Language, next.Mode, in.policy, in.bans, in.cohosts)
+		len(s.Polls.All), d.Title, d.Description, d.Rules, d.Tags, d.Language, next.Mode, in.policy, in.bans, in.cohosts, in.captions, in.interpretation)
 }
 
 func TestStandInLeavesNothingBehind(t *testing.T) {

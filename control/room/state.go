@@ -11,33 +11,34 @@ import (
 // A field is saved and cloned by its declaration. Snapshots store it under its name, starting in lower case, or under the key in its
 // snapshot tag. Clone copies the maps that are fields of a part. Clones share all other maps, slices and pointers, so those must never
 // be changed in place. Listeners see only what View lists. A field with a user's name, picture or text must also be cleared by EventForgotten.
+// The next occurrence of a series inherits every field that has no series tag; see series_inherit.go.
 type State struct {
-	ID        rotunda.RoomID `snapshot:"id"`
-	Seq       uint64         // of the last applied event; 0 if the room does not exist yet
-	Phase     Phase
-	CreatedAt time.Time
-	StartedAt time.Time // zero until the room starts
-	EndedAt   time.Time // zero until the room ends
+	ID        rotunda.RoomID `snapshot:"id" series:"-"`
+	Seq       uint64         `series:"-"` // of the last applied event; 0 if the room does not exist yet
+	Phase     Phase          `series:"-"`
+	CreatedAt time.Time      `series:"-"`
+	StartedAt time.Time      `series:"-"` // zero until the room starts
+	EndedAt   time.Time      `series:"-"` // zero until the room ends
 
-	OperatorEnd OperatorEnd // set if an operator has ended the room
-	Erased      Erased
+	OperatorEnd OperatorEnd `series:"-"` // set if an operator has ended the room
+	Erased      Erased      `series:"-"`
 	Setup       Setup
-	Series      Series
+	Series      Series `series:"partly"`
 
-	Show     rotunda.UserID // the show that owns the room; empty if a person does
-	ShowName string
+	Show     rotunda.UserID `series:"-"` // the show that owns the room; empty if a person does
+	ShowName string         `series:"-"`
 
 	fixedPart
 	detailsPart
-	hostPart
-	stagePart
-	queuePart
+	hostPart  `series:"-"`
+	stagePart `series:"partly"`
+	queuePart `series:"-"`
 	admissionPart
 	moderationPart
-	placementPart
-	recordingPart
+	placementPart `series:"-"`
+	recordingPart `series:"-"`
 	contentPart
-	audiencePart
+	audiencePart `series:"-"`
 }
 
 // fixedPart holds the options that never change after a room's creation. The next occurrence of a series inherits them.
@@ -51,10 +52,10 @@ type fixedPart struct {
 // detailsPart describes the room. The next occurrence of a series inherits Details; see OwnerSettings.
 type detailsPart struct {
 	Details      Details
-	RulesVersion uint64 // counts the changes of Details.Rules
-	Refreshed    Refreshed
-	history      []Revision // the latest changes of Details, oldest first
-	titles       titles
+	RulesVersion uint64     `series:"-"` // counts the changes of Details.Rules
+	Refreshed    Refreshed  `series:"-"`
+	history      []Revision `series:"-"` // the latest changes of Details, oldest first
+	titles       titles     `series:"-"`
 }
 
 // hostPart holds the host and the state of their succession.
@@ -90,23 +91,23 @@ type queuePart struct {
 // admissionPart determines who may enter the room.
 type admissionPart struct {
 	Admission Admission
-	LockedAt  time.Time // zero if the room is open to new listeners
-	lockKey   string    // Lock.Key while the room is locked
-	opened    openings
-	entrants  *tree[entrant]
-	issues    map[Credential]issue
+	LockedAt  time.Time            `series:"-"` // zero if the room is open to new listeners
+	lockKey   string               `series:"-"` // Lock.Key while the room is locked
+	opened    openings             `series:"-"`
+	entrants  *tree[entrant]       `series:"partly"`
+	issues    map[Credential]issue `series:"partly"`
 }
 
 // moderationPart holds the measures that apply to users.
 type moderationPart struct {
-	RaidSince time.Time // zero while raid protection is off
-	removed   removals
-	warnings  map[rotunda.UserID]Warning
-	exempted  map[rotunda.UserID]bool // the users who will be exempt from the loudness ceiling when they come on stage
-	reports   int                     // the number of reports so far
-	reporters map[rotunda.UserID]int  // the number of reports by each user
-	adopted   []string                // the IDs of the latest offline decisions in the log, oldest first
-	forgotten []forgotten             // the deletions of users that the room has applied, oldest first
+	RaidSince time.Time                  `series:"-"` // zero while raid protection is off
+	removed   removals                   `series:"partly"`
+	warnings  map[rotunda.UserID]Warning `series:"-"`
+	exempted  map[rotunda.UserID]bool    `series:"-"` // the users who will be exempt from the loudness ceiling when they come on stage
+	reports   int                        `series:"-"` // the number of reports so far
+	reporters map[rotunda.UserID]int     `series:"-"` // the number of reports by each user
+	adopted   []string                   `series:"-"` // the IDs of the latest offline decisions in the log, oldest first
+	forgotten []forgotten                `series:"-"` // the deletions of users that the room has applied, oldest first
 }
 
 // placementPart holds the nodes that serve the room.
@@ -126,12 +127,12 @@ type recordingPart struct {
 
 // contentPart holds what the room offers besides the program.
 type contentPart struct {
-	Questions      WrittenQuestions
-	Polls          Polls
+	Questions      WrittenQuestions `series:"-"`
+	Polls          Polls            `series:"-"`
 	Captions       Captions
 	Interpretation Interpretation
-	pins           map[PinID]Pin
-	pinned         uint64 // the number of pins so far
+	pins           map[PinID]Pin `series:"-"`
+	pinned         uint64        `series:"-"` // the number of pins so far
 }
 
 // audiencePart holds what the room knows about its listeners.

@@ -105,30 +105,6 @@ func TestMapsOfAnyTypeAreCloned(t *testing.T) {
 	}
 }
 
-// This test fails if Details or fixedPart gets a field that Create cannot pass on to the next occurrence.
-func TestNextOccurrenceGetsEveryOption(t *testing.T) {
-	s := &State{Details: withAllFields[Details](), Setup: withAllFields[Setup](), fixedPart: withAllFields[fixedPart]()}
-	s.Series.Repeat = Repeat{Rule: Daily, TimeZone: "UTC", LocalTime: "2027-01-15T08:00:00"}
-	_, next, ok, err := s.NextOccurrence(s.Details.StartsAt, nil)
-	if !ok || err != nil {
-		t.Fatalf("NextOccurrence: %v, %v", ok, err)
-	}
-	if next.inherited.policy != s.Details.Policy || next.setup() != s.Setup || !next.Record {
-		t.Errorf("the next occurrence has the policy %+v and the setup %+v, and Record is %v", next.inherited.policy, next.setup(), next.Record)
-	}
-	for _, part := range []any{s.Details, s.fixedPart} {
-		for f, want := range reflect.ValueOf(part).Fields() {
-			if f.Name == "Policy" || f.Name == "StartsAt" {
-				continue
-			}
-			got := reflect.ValueOf(next).FieldByName(f.Name)
-			if !got.IsValid() || !reflect.DeepEqual(got.Interface(), want.Interface()) {
-				t.Errorf("%s is %v, want %v", f.Name, got, want)
-			}
-		}
-	}
-}
-
 func BenchmarkClone(b *testing.B) {
 	for _, speakers := range []int{1, StageUsual, StageMax} {
 		s := New("room")

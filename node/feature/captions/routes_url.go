@@ -126,9 +126,14 @@ func (a *routes) createCaptionURL(ctx context.Context, in *api.RoomCall) (*capti
 	return &captionURLAnswer{api.ETag(s), captionURLBody{fmt.Sprintf("%s/v1/rooms/%s/closedcaption?secret=%s", strings.TrimSuffix(base, "/"), id, key)}}, nil
 }
 
-// roomOfCaptionURL returns the room if key is that of its caption URL.
+// roomOfCaptionURL returns the room if key is that of its caption URL. In a series, the URL leads to the current occurrence.
 func (a *routes) roomOfCaptionURL(ctx context.Context, id rotunda.RoomID, key string) (*room.State, error) {
 	s, err := a.cfg.Control.Get(ctx, id)
+	if err == nil && s.Series.Next != "" {
+		var current *room.State
+		current, err = a.cfg.Control.CurrentOccurrence(ctx, s)
+		s = cmp.Or(current, s)
+	}
 	if errors.Is(err, control.ErrUnknownRoom) || err == nil && (!s.AcceptsCaptionKey(key) || a.cfg.Access.Banned(s, s.Issuer(room.CaptionURL))) {
 		return nil, errCaptionKey
 	}
