@@ -93,7 +93,7 @@ var trailingPunctuation = regexp.MustCompile(
 		`C2%[AB]B|D8%(?:8C|9B|9F)|E0%A5%A4|E2%80%[9A].|E3%80%[89].|EF%BC%(?:8[19CE]|9[ABF])))+$`)
 
 // linkParameter matches the last parameter of a query if it is one of a link, whose values never end in punctuation.
-var linkParameter = regexp.MustCompile(`[?&](?:(?:token|key|t|end|lang|edition)=[^&]*|speak|raw|pin)$`)
+var linkParameter = regexp.MustCompile(`[?&](?:(?:token|key|t|end|lang|edition)=[^&]*|speak|raw|pin|live)$`)
 
 // TrimPunctuation removes the punctuation that followed a link without a fragment. It keeps that of a free-text parameter, such as a search.
 func TrimPunctuation(link string) string {

@@ -7,20 +7,22 @@ import (
 
 	"rotunda/control/api"
 	"rotunda/control/api/routes"
+	"rotunda/node/webserver/embedding"
 	"rotunda/node/webserver/preview"
 	"rotunda/node/webserver/webapp"
 )
 
-// addHostPages adds the routes of hosts' pages and their link previews. pages is the web client's handler.
-func (s *server) addHostPages(cards *preview.Server, pages http.Handler) {
+// addHostPages adds the routes of hosts' pages, their players and their link previews. pages is the web client's handler.
+func (s *server) addHostPages(cards *preview.Server, embeds embedding.Server, pages http.Handler) {
 	a := s.API
 	page := func(w http.ResponseWriter, r *http.Request) {
 		if c, ok := hostCard(r.Context(), a, r.PathValue("user")); ok {
-			r = webapp.WithHead(r, cards.HostTags(c))
+			r = webapp.WithHead(r, cards.HostTags(c)+embeds.HostDiscovery(c.Profile.User))
 		}
 		pages.ServeHTTP(w, r)
 	}
 	s.addAppPage("/u/{user}", page)
+	s.addPage(http.MethodGet, "/embed/u/{user}", api.RedirectOrServe, embeds.HostPlayer)
 	s.addPage(http.MethodGet, "/u/{user}/card.png", api.ProxyOrServe, func(w http.ResponseWriter, r *http.Request) {
 		c, ok := hostCard(r.Context(), a, r.PathValue("user"))
 		if !ok {
@@ -45,9 +47,13 @@ func hostCard(ctx context.Context, a *api.API, user string) (preview.Preview, bo
 	if !ok {
 		return preview.Preview{}, false
 	}
+	return previewOfHost(h), true
+}
+
+func previewOfHost(h routes.Host) preview.Preview {
 	live := ""
 	if len(h.Rooms.Live) > 0 {
 		live = h.Rooms.Live[0].Title
 	}
-	return preview.HostPreview(preview.Profile{User: h.Person.User, Bio: h.Person.Bio, Avatar: string(h.Avatar)}, h.Person.Name, h.Rooms.Language, live), true
+	return preview.HostPreview(preview.Profile{User: h.Person.User, Bio: h.Person.Bio, Avatar: string(h.Avatar)}, h.Person.Name, h.Rooms.Language, live)
 }

@@ -120,7 +120,7 @@ func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 		},
 	})
 	embeds := embedding.Server{Config: embedding.Config{
-		Brand: branding, URL: cfg.Public(), NodeURL: cfg.URL, Pages: cfg.Embed, Replay: s.replayCard,
+		Brand: branding, URL: cfg.Public(), NodeURL: cfg.URL, Pages: cfg.Embed, Replay: s.replayCard, Series: s.currentOfSeries, Host: s.currentOfHost,
 		Look:     func(id rotunda.RoomID) (preview.Preview, bool) { return s.cardWithReplay(ctx, id) },
 		Admitted: func(id rotunda.RoomID) (preview.Preview, bool) { return s.admittedCardOf(ctx, id) }, CDN: s.arrivalCDN,
 	}}
@@ -128,7 +128,7 @@ func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 		return cards.Tags(id, query) + embeds.Discovery(id, query) + s.endedTag(ctx, id)
 	})
 	s.addPage("", "/", api.ProxyOrServe, s.withPeerAssets(pages).ServeHTTP)
-	s.addAppPage("/r/{room}", func(w http.ResponseWriter, r *http.Request) { pages.ServeHTTP(w, webapp.WithCDN(r, s.arrivalCDN(r))) })
+	s.addAppPage("/r/{room}", s.followSeries(func(w http.ResponseWriter, r *http.Request) { pages.ServeHTTP(w, webapp.WithCDN(r, s.arrivalCDN(r))) }))
 	s.addPage(http.MethodGet, "/cdn/{path...}", api.Proxy, s.serveToCDN)
 	for _, path := range []string{"/r/", "/R/", "/u/{user}/{$}", "/transfer", "/console", "/console/{$}"} {
 		s.addAppPage(path, pages.ServeHTTP)
@@ -138,7 +138,7 @@ func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 	} {
 		s.addPage(http.MethodGet, path, api.ProxyOrServe, h)
 	}
-	s.addHostPages(cards, pages)
+	s.addHostPages(cards, embeds, pages)
 	s.addPage(http.MethodGet, "/readyz", api.Serve, s.serveReadiness)
 	navigates := func(r *http.Request) bool { return r.Header.Get("Sec-Fetch-Mode") == "navigate" }
 	s.API.Handle(api.Operation{

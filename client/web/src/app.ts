@@ -120,10 +120,11 @@ export class App {
     chosenElsewhere((next) => void this.attempt(() => this.#speakHere(next)));
   }
 
-  /** go shows another place without loading the page again, so that the tap that led there still counts. */
-  go(path: string, created: string | null = null): void {
+  /** go shows another place without loading the page again, so that the tap that led there still counts. replace omits this place from the history. */
+  go(path: string, created: string | null = null, replace = false): void {
     if (location.pathname === "/" && this.lobby) this.lobby.scrolled = window.scrollY;
-    this.back.push(path);
+    if (replace) this.back.replace(path);
+    else this.back.push(path);
     this.state.set({ created });
     this.#arrive();
     window.scrollTo(0, 0);

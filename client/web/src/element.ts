@@ -7,21 +7,23 @@ class RotundaRoom extends HTMLElement {
 
   attributeChangedCallback(): void {
     const link = new URL(this.getAttribute("src") ?? "", location.href);
+    const host = /^(?:\/embed)?\/(u\/[^/]+)/i.exec(link.pathname)?.[1];
     link.pathname = link.pathname.replace(/^\/embed\//i, "/r/"); // the iframe's URL names the same room
     const { room, invitation, token } = placeOf(link.href);
-    if (room === null) {
-      this.replaceChildren(); // not a room link
+    const path = host ?? room;
+    if (path === null) {
+      this.replaceChildren(); // not a link to a room or a host
       return;
     }
     const frame = document.createElement("iframe");
-    const parameters = new URLSearchParams(isPrivate(room) ? { ...(invitation && { key: invitation }), ...(token && { token }) } : {});
+    const parameters = new URLSearchParams(isPrivate(path) ? { ...(invitation && { key: invitation }), ...(token && { token }) } : {});
     if ((this.getAttribute("media-session") ?? link.searchParams.get("media-session")) === "false") parameters.set("media-session", "false");
-    for (const name of ["lang", "t", "end"]) {
+    for (const name of ["lang", "t", "end", "live"]) {
       const value = link.searchParams.get(name);
-      if (value) parameters.set(name, value);
+      if (value !== null) parameters.set(name, value);
     }
     const query = parameters.toString();
-    frame.src = `${link.origin}/embed/${room}${query && `?${query}`}`;
+    frame.src = `${link.origin}/embed/${path}${query && `?${query}`}`;
     frame.title = this.title || "Live audio room";
     frame.allow = "autoplay";
     frame.style.cssText = "border: 0; inline-size: 100%; max-inline-size: 480px; block-size: 190px";

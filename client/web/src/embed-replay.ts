@@ -14,7 +14,8 @@ const files = { opus: "recording.opus", m4a: "recording.m4a", mp3: "recording/fi
 const retryMs = 2_000;
 
 interface Options {
-  api: RoomApi;
+  /** api returns the routes of the player's current room. */
+  api: () => RoomApi;
   languages: EmbedLanguage;
   words: Record<"unsupported" | "refused" | "retrying", string>;
   /** urlOf returns the URL of one of the room's files at the current node. */
@@ -62,7 +63,8 @@ export class EmbedReplay {
   }
 
   async #load(): Promise<void> {
-    const { api, words, urlOf, failed } = this.#options;
+    const { words, urlOf, failed } = this.#options;
+    const api = this.#options.api();
     const audio = Object.assign(document.createElement("audio"), { controls: true, preload: "metadata" });
     const say = (textContent: string) => this.#audio === audio && this.#place.replaceChildren(Object.assign(document.createElement("p"), { textContent }));
     this.#audio = audio;
@@ -97,7 +99,7 @@ export class EmbedReplay {
   async #start(audio: HTMLAudioElement, original: Recorded): Promise<void> {
     if (this.#audio !== audio) return;
     audio.currentTime = placeOfPassage(original, location.search)?.from ?? placeOfMoment(original, location.search);
-    const playing = await this.#options.languages.attachReplay(audio, this.#options.api, original);
+    const playing = await this.#options.languages.attachReplay(audio, this.#options.api(), original);
     let before = audio.currentTime;
     audio.addEventListener("seeking", () => (before = audio.currentTime));
     audio.addEventListener("timeupdate", () => {

@@ -11,7 +11,7 @@ import { setsVolume, playsLive } from "./client/media/platform.ts";
 import type { CaptionWords } from "./embed-captions.ts";
 import { EmbedCaptions } from "./embed-captions.ts";
 import type { Card } from "./client/core/embed-card.ts";
-import { CardSource, inLocalTime, localTime, withCachedHost } from "./client/core/embed-card.ts";
+import { CardSource, inLocalTime, withCachedHost } from "./client/core/embed-card.ts";
 import { EmbedLanguage } from "./embed-language.ts";
 import { EmbedReplay } from "./embed-replay.ts";
 import { showSpotlight } from "./embed-spotlight.ts";
@@ -28,13 +28,13 @@ const endJitterMs = 10_000;
 /** How many names fit in the status line. */
 const namesMax = 6;
 
-const { room: id = "", card: first = "{}", words = "{}" } = document.body.dataset;
+const { card: first = "{}", words = "{}" } = document.body.dataset;
 const says = JSON.parse(words) as CaptionWords &
   Record<"listen" | "pause" | "delayed" | "bot" | "voices" | "attendance" | "noInterpreter" | "unsupported" | "locked" | "refused", string> &
-  Record<"next" | "ended" | "inLine" | "retrying" | "disconnected", string>;
+  Record<"ended" | "inLine" | "retrying" | "disconnected", string>;
 const place = placeOf(location.href);
 const mediaSession = new URLSearchParams(location.search).get("media-session") !== "false";
-const source = new CardSource(location.href, id);
+const source = new CardSource(location.href);
 const heading = document.querySelector("h1");
 const link = document.querySelector<HTMLAnchorElement>("#open");
 const controls = document.querySelector<HTMLElement>("#controls");
@@ -43,20 +43,20 @@ const status = document.querySelector<HTMLElement>("[role=status]");
 const goLive = document.querySelector<HTMLButtonElement>("#go-live");
 const volume = document.querySelector<HTMLInputElement>("input[type=range]");
 
+let card = JSON.parse(first) as Card;
+
 const captions = new EmbedCaptions(says, open, () => playing || stop());
 const languages = new EmbedLanguage();
-const access = new URLSearchParams(isPrivate(id) ? { ...(place.invitation && { key: place.invitation }), ...(place.token && { token: place.token }) } : {});
+const access = new URLSearchParams({ ...(place.invitation && { key: place.invitation }), ...(place.token && { token: place.token }) });
 const replay = new EmbedReplay({
-  api: source.api.of(id),
+  api: () => source.api.of(card.room),
   languages,
   words: says,
-  urlOf: (file) => `${source.base}/v1/rooms/${id}/${file}?${access}`.replace(/\?$/, ""),
+  urlOf: (file) => `${source.base}/v1/rooms/${card.room}/${file}?${isPrivate(card.room) ? access : ""}`.replace(/\?$/, ""),
   failed: () => void poll(),
 });
 
-let card = JSON.parse(first) as Card;
 let cdn = document.body.dataset["cdn"] ?? ""; // set while the player avoids the nodes, because the mesh was full when it loaded
-let next = ""; // when the next occurrence of an ended room starts, if there is one
 let room: Room | undefined; // open during playback and while captions are on
 let playing = false; // the user has started playback
 let refusal = ""; // why playback has stopped; shown until the room's state or lock changes
@@ -65,7 +65,6 @@ let wasLive = false; // room has played since the last call to play
 /** describe shows the room's status. The host's name in it is between isolates, and must not be translated. */
 function describe(): void {
   const parts = card.status.split(/[\u2068\u2069]/).map((part, i) => (i % 2 === 1 ? named(part, false) : inLocalTime(part)));
-  if (next && card.state === "ended") parts.push(` · ${says.next.replace("{}", localTime(next))}`);
   const text = parts.map((part) => (typeof part === "string" ? part : part.textContent)).join("");
   if (status?.textContent !== text || status.querySelector("strong")) status?.replaceChildren(...parts); // screen readers announce every change
 }
@@ -76,9 +75,11 @@ function showTitle(title: string): void {
 
 /** render shows a card, with the controls that its state allows. */
 function render(current: Card): void {
-  const ends = card.state === "live" && current.state !== "live";
+  const moves = current.room !== card.room;
+  const ends = card.state === "live" && (current.state !== "live" || moves);
   if (status && !playing) status.setAttribute("aria-live", current.state === card.state ? "off" : "polite"); // a new count is no news
-  if (current.state !== card.state || current.locked !== card.locked) refusal = "";
+  if (moves) replay.hide();
+  if (moves || current.state !== card.state || current.locked !== card.locked) refusal = "";
   card = current;
   if (ends) {
     captions.follow(undefined);
@@ -99,7 +100,7 @@ function open(): Room {
   if (room) return room;
   const { base } = source;
   // The player cannot speak, so a private room's token must not put its user on stage.
-  const opened = connect(`${base}/r/${id}${location.search}`, { applyRole: false, catchUp: true, mediaSession, language: languages.wanted, cdn });
+  const opened = connect(`${base}/r/${card.room}${location.search}`, { applyRole: false, catchUp: true, mediaSession, language: languages.wanted, cdn });
   room = opened;
   opened.setVolume(volume?.valueAsNumber ?? 1);
   opened.on("change", (state) => room === opened && show(state));
@@ -212,7 +213,7 @@ async function poll(fresh = false): Promise<void> {
   const connected = () => Boolean(room?.state.room);
   if ((connected() && (playing || cdn)) || (document.visibilityState === "hidden" && !replay.playing)) return;
   if (cdn) {
-    const head = await fetchCached<Head>(urlOf(cdn, id, "live.json"));
+    const head = await fetchCached<Head>(urlOf(cdn, card.room, "live.json"));
     if (head?.locked) return void (status && (status.textContent = says.locked));
     const cached = viewOf(head);
     if (cached?.state === "live") {
@@ -221,22 +222,11 @@ async function poll(fresh = false): Promise<void> {
     }
     cdn = "";
   }
-  const current = fresh ? undefined : await source.card();
-  if (current) render(current);
-  await complete(card.state === "live" && !connected() ? await source.api.room(id).catch(() => undefined) : undefined);
-}
-
-/** complete adds what the card lacks. */
-async function complete(view: View | undefined): Promise<void> {
-  if (view?.state === "live" && card.state === "live") update(view);
-  if (card.state !== "") void source.learn();
-  if (card.state !== "ended" || !card.series) return;
-  const series = await source.api
-    .of(id)
-    .next()
-    .catch(() => undefined);
-  if (series) next = series.next?.startsAt ?? "";
-  describe();
+  const current = fresh ? undefined : await source.card(replay.playing ? card.room : undefined);
+  if (current && (current.room === card.room || current.state === "" || !(playing || replay.playing))) render(current); // playback may have started meanwhile
+  const view = card.state === "live" && !connected() ? await source.api.room(card.room).catch(() => undefined) : undefined;
+  if (view?.state === "live" && view.id === card.room && card.state === "live") update(view);
+  if (card.state !== "") void source.learn(card.room);
 }
 
 guardTaps();
@@ -265,4 +255,4 @@ volume?.addEventListener("input", () => room?.setVolume(volume.valueAsNumber));
 setInterval(() => void poll(), pollMs);
 document.addEventListener("visibilitychange", () => void poll());
 // The card does not say whether a live room has captions or interpretation, and a user who needs them should not wait for the first poll.
-void (card.state === "live" ? poll(true) : complete(undefined));
+void poll(true);

@@ -87,7 +87,7 @@ func publicRoutes(m *meshtest.Mesh) []string {
 
 // hostRoute reports whether a route belongs to a host's page. Its {user} is then the room's host.
 func hostRoute(route string) bool {
-	return strings.HasPrefix(route, "GET /u/") || strings.Contains(route, " /v1/hosts/")
+	return strings.Contains(route, "/u/{user}") || strings.Contains(route, " /v1/hosts/")
 }
 
 // phasesOf returns the room phases in which the test calls a route.

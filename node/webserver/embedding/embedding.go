@@ -15,8 +15,10 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 
 	"rotunda"
+	"rotunda/control/api/routes"
 	"rotunda/control/room"
 	"rotunda/internal/roomlink"
 	"rotunda/node/webserver/brand"
@@ -40,6 +42,10 @@ type Config struct {
 	// Replay finds a room that Look no longer lists but whose recording can still be played. It may be nil.
 	// It also finds private rooms, which only Player shows.
 	Replay func(r *http.Request, id rotunda.RoomID) (preview.Preview, bool)
+	// Series returns the current rooms of a room's series that the request may see. It may be nil.
+	Series func(r *http.Request, id rotunda.RoomID) (routes.Current, error)
+	// Host returns the preview and the current rooms of a host or a show. Both are zero for a user without public rooms.
+	Host func(r *http.Request, user string) (preview.Preview, routes.Current)
 	// CDN returns the base URL of the CDN through which the requested player loads its files and listens, or "". It may be nil.
 	CDN func(r *http.Request) string
 }
@@ -53,6 +59,14 @@ func passageQuery(query url.Values) string {
 		return passage.Query()
 	}
 	return ""
+}
+
+// playerQuery returns the query string that a room's player takes from the room's link, or "".
+func playerQuery(query url.Values) string {
+	if query.Has("live") {
+		return "?live"
+	}
+	return passageQuery(query)
 }
 
 func (s Server) look(id rotunda.RoomID) (preview.Preview, bool) {
@@ -90,7 +104,22 @@ type oEmbedResponse struct {
 	ThumbnailHeight int    `json:"thumbnail_height"`
 }
 
-// Describe serves the oEmbed description of a room's link.
+// subject is what an oEmbed description says about a link.
+type subject struct{ title, author, player, thumbnail string }
+
+// subjectOf describes the link to a room, a host or a show. It reports false if that cannot be embedded.
+func (s Server) subjectOf(r *http.Request, link *url.URL) (subject, bool) {
+	if user, isHost := strings.CutPrefix(link.Path, "/u/"); isHost && len(s.Pages) > 0 {
+		c, _ := s.Host(r, strings.TrimSuffix(user, "/"))
+		id := c.Profile.User
+		return subject{c.Host, c.Host, roomlink.Host(s.URL+"/embed", id), roomlink.HostFile(s.URL, id, "card.png")}, id != ""
+	}
+	id, _ := roomlink.RoomOf(link.Path)
+	c, ok := s.find(r, id)
+	return subject{c.Title, c.Host, s.URL + "/embed/" + string(c.Room) + playerQuery(link.Query()), c.Link(s.URL) + "/card.png"}, ok && id != "" && !id.Private()
+}
+
+// Describe serves the oEmbed description of a link.
 func (s Server) Describe(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	link, err := url.Parse(query.Get("url"))
@@ -98,9 +127,8 @@ func (s Server) Describe(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	id, _ := roomlink.RoomOf(link.Path)
-	c, ok := s.find(r, id)
-	if !ok || id == "" || id.Private() {
+	c, ok := s.subjectOf(r, link)
+	if !ok {
 		http.NotFound(w, r)
 		return
 	}
@@ -108,14 +136,12 @@ func (s Server) Describe(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "Only the JSON format is supported.", http.StatusNotImplemented)
 		return
 	}
-	at := c.Link(s.URL)
 	out := oEmbedResponse{
-		Version: "1.0", Type: "rich", Title: c.Title, Author: c.Host, Provider: s.Brand.Title(), URL: s.URL + "/", Width: limitSize(width, query.Get("maxwidth")), Height: limitSize(height, query.Get("maxheight")),
-		Thumbnail: at + "/card.png", ThumbnailWidth: preview.Width, ThumbnailHeight: preview.Height,
+		Version: "1.0", Type: "rich", Title: c.title, Author: c.author, Provider: s.Brand.Title(), URL: s.URL + "/", Width: limitSize(width, query.Get("maxwidth")), Height: limitSize(height, query.Get("maxheight")),
+		Thumbnail: c.thumbnail, ThumbnailWidth: preview.Width, ThumbnailHeight: preview.Height,
 	}
-	src := s.URL + "/embed/" + string(c.Room) + passageQuery(link.Query())
-	out.HTML = `<iframe src="` + template.HTMLEscapeString(src) + `" width="` + strconv.Itoa(out.Width) + `" height="` + strconv.Itoa(out.Height) +
-		`" style="border: 0" allow="autoplay" title="` + template.HTMLEscapeString(c.Title) + `"></iframe>`
+	out.HTML = `<iframe src="` + template.HTMLEscapeString(c.player) + `" width="` + strconv.Itoa(out.Width) + `" height="` + strconv.Itoa(out.Height) +
+		`" style="border: 0" allow="autoplay" title="` + template.HTMLEscapeString(c.title) + `"></iframe>`
 	h := w.Header()
 	h.Set("Content-Type", "application/json; charset=utf-8")
 	h.Set("X-Content-Type-Options", "nosniff")
@@ -139,13 +165,25 @@ func (s Server) Discovery(id rotunda.RoomID, query url.Values) string {
 	if _, ok := s.look(id); !ok || id.Private() {
 		return ""
 	}
-	path := string(id) + passageQuery(query)
-	to := s.URL + "/oembed?url=" + url.QueryEscape(s.URL+"/r/"+path)
+	path := string(id) + playerQuery(query)
+	return s.discoveryTags(s.URL+"/r/"+path, s.URL+"/embed/"+path)
+}
+
+// HostDiscovery is like Discovery for the page of a host or a show that has public rooms.
+func (s Server) HostDiscovery(user rotunda.UserID) string {
+	if len(s.Pages) == 0 {
+		return ""
+	}
+	return s.discoveryTags(roomlink.Host(s.URL, user), roomlink.Host(s.URL+"/embed", user))
+}
+
+func (s Server) discoveryTags(link, player string) string {
+	to := s.URL + "/oembed?url=" + url.QueryEscape(link)
 	tags := `    <link rel="alternate" type="application/json+oembed" href="` + template.HTMLEscapeString(to) + "\" />\n"
 	if !slices.Contains(s.Pages, "*") {
 		return tags
 	}
-	return tags + fmt.Sprintf(playerTags, template.HTMLEscapeString(s.URL+"/embed/"+path), width, height)
+	return tags + fmt.Sprintf(playerTags, template.HTMLEscapeString(player), width, height)
 }
 
 const playerTags = `    <meta name="twitter:player" content="%s" />

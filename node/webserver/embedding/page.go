@@ -71,7 +71,7 @@ var page = template.Must(template.New("player").Parse(`<!doctype html>
     <script defer crossorigin src="{{.CDN}}/cdn/embed.js?v={{.Version}}"></script>
     {{- else if .Script}}<script defer crossorigin src="/embed.js"></script>{{end}}
   </head>
-  <body data-room="{{.Room}}" data-card="{{.CardJSON}}" data-words="{{.WordsJSON}}"{{with .CDN}} data-cdn="{{.}}"{{end}}>
+  <body data-card="{{.CardJSON}}" data-words="{{.WordsJSON}}"{{with .CDN}} data-cdn="{{.}}"{{end}}>
     <h1 dir="auto">{{.Card.Title}}</h1>
     <p dir="auto" role="status">{{.Card.Status}}</p>
     <section id="spotlight" aria-label="{{.Words.Spotlight}}" tabindex="0" hidden></section>

@@ -7,8 +7,10 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"rotunda"
+	"rotunda/control/api/routes"
 	"rotunda/control/room"
 	"rotunda/node/webserver/brand"
 	"rotunda/node/webserver/preview"
@@ -18,26 +20,75 @@ import (
 // card is the part of the player that changes with the room. The page contains it, and its script polls it as JSON at any node
 // (client/web/src/embed-card.ts).
 type card struct {
-	State    room.Phase `json:"state"` // empty if the room is unavailable
-	Title    string     `json:"title"`
-	Status   string     `json:"status"`
-	Link     string     `json:"link"`
-	Locked   bool       `json:"locked"`
-	Playable bool       `json:"playable"` // the room has a replay
-	Series   bool       `json:"series"`   // the room is an occurrence of a recurring room
+	State    room.Phase     `json:"state"` // empty if there is no room to show
+	Title    string         `json:"title"`
+	Status   string         `json:"status"`
+	Link     string         `json:"link"`
+	Locked   bool           `json:"locked"`
+	Playable bool           `json:"playable"` // the room has a replay
+	Room     rotunda.RoomID `json:"room"`     // it changes in the player of a host, a show or a series
 }
 
-// Player serves the player for the room named by the path value {room}. A request that accepts only JSON gets the player's card.
+// Player serves the player for the room named by the path value {room}, which follows the room's series. A request that accepts only
+// JSON gets the player's card.
 func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 	id := rotunda.RoomID(r.PathValue("room"))
 	if id.Private() && s.Admitted != nil {
 		s.Look = s.Admitted
 	}
 	c, ok := s.find(r, id)
+	var current routes.Current
+	if (c.Series || !ok) && s.Series != nil && len(s.Pages) > 0 {
+		var err error
+		if current, err = s.Series(r, id); err != nil && wantsCard(r) {
+			s.Refuse(w, r, http.StatusServiceUnavailable) // the script keeps its room
+			return
+		}
+	}
+	if to := successor(c, current, r.URL.Query()); to != "" && to != id {
+		if later, found := s.find(r, to); found {
+			c, ok = later, true
+		}
+	}
 	if !ok {
 		s.Refuse(w, r, http.StatusNotFound)
 		return
 	}
+	s.serveRoom(w, r, c, current.NextAt)
+}
+
+// successor returns the room of a series that the player of c shows, or "" for c itself. A post about one episode keeps that episode's
+// replay while nothing is live, and always if it selects a moment.
+func successor(c preview.Preview, current routes.Current, query url.Values) rotunda.RoomID {
+	switch {
+	case query.Has("live"):
+		return current.Room()
+	case query.Has("t"), c.State == room.Scheduled:
+		return ""
+	case c.Replay.Playable:
+		return current.Live
+	}
+	return current.Room()
+}
+
+// HostPlayer serves the player for the host or the show named by the path value {user}. It shows only public rooms.
+func (s Server) HostPlayer(w http.ResponseWriter, r *http.Request) {
+	if len(s.Pages) == 0 {
+		s.Refuse(w, r, http.StatusNotFound)
+		return
+	}
+	host, current := s.Host(r, r.PathValue("user"))
+	if c, ok := s.find(r, current.Room()); ok {
+		s.serveRoom(w, r, c, current.NextAt)
+		return
+	}
+	language := acceptedLanguage(r.Header.Get("Accept-Language"))
+	s.respond(w, r, http.StatusOK, language, card{Title: host.Host, Status: wordsOf(language).Idle})
+}
+
+// serveRoom serves the player of a room. next is the start of the next room, or zero.
+func (s Server) serveRoom(w http.ResponseWriter, r *http.Request, c preview.Preview, next time.Time) {
+	r.SetPathValue("room", string(c.Room))
 	link := c.Link(s.URL)
 	if passage := passageQuery(r.URL.Query()); passage != "" && c.Replay.Playable {
 		c, link = c.AsPassage(0), link+passage
@@ -45,8 +96,14 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 	if access := accessOf(r); access != "" {
 		link += "#" + access
 	}
-	s.respond(w, r, http.StatusOK, c.Language, card{c.State, c.Title, c.Describe(), link, c.Locked, c.Replay.Playable, c.Series})
+	status := c.Describe()
+	if c.State == room.Ended && !next.IsZero() {
+		status += " · " + strings.Replace(wordsOf(c.Language).Next, "{}", preview.FormatTime(next), 1)
+	}
+	s.respond(w, r, http.StatusOK, c.Language, card{c.State, c.Title, status, link, c.Locked, c.Replay.Playable, c.Room})
 }
+
+func wantsCard(r *http.Request) bool { return r.Header.Get("Accept") == "application/json" }
 
 // Refuse serves a player that says, in the visitor's language, that the room is unavailable. It reveals nothing about the room.
 func (s Server) Refuse(w http.ResponseWriter, r *http.Request, status int) {
@@ -76,7 +133,7 @@ func (s Server) respond(w http.ResponseWriter, r *http.Request, status int, lang
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	body := []byte(marshal(c))
-	if r.Header.Get("Accept") == "application/json" {
+	if wantsCard(r) {
 		h.Set("Content-Type", "application/json")
 		h.Set("Access-Control-Allow-Origin", "*")
 	} else {

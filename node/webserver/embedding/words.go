@@ -33,10 +33,11 @@ type words struct {
 	Disabled     string `json:"-"`
 	Locked       string `json:"locked"`
 	Refused      string `json:"refused"`
-	Next         string `json:"next"`   // {} stands for a date and time
+	Next         string `json:"-"`      // {} stands for a date and time
 	InLine       string `json:"inLine"` // {} stands for a position
 	Retrying     string `json:"retrying"`
 	Disconnected string `json:"disconnected"`
+	Idle         string `json:"-"`
 }
 
 // english is the fallback for languages without a translation.
@@ -54,6 +55,7 @@ var english = words{
 	"No place is free. You are number {} in line.",
 	"The replay could not be loaded. Trying again…",
 	"Cannot connect right now. Try again.",
+	"Nothing scheduled yet",
 }
 
 // translations holds the labels in the web client's other languages, by primary language subtag.
@@ -73,6 +75,7 @@ var translations = map[string]words{
 		"No hay plazas libres. Eres el número {} de la cola.",
 		"No se pudo cargar la grabación. Reintentando…",
 		"No se puede conectar ahora. Inténtalo de nuevo.",
+		"Aún no hay nada programado",
 	},
 	"pt": {
 		"Ouvir", "Pausar", "Conectando…", "Reconectando…", "Com alguns segundos de atraso", "bot", "Bots que recebem cada voz separadamente:",
@@ -88,6 +91,7 @@ var translations = map[string]words{
 		"Não há vagas. Você é o número {} da fila.",
 		"Não foi possível carregar a gravação. Tentando novamente…",
 		"Não é possível conectar agora. Tente novamente.",
+		"Nada agendado ainda",
 	},
 	"fr": {
 		"Écouter", "Mettre en pause", "Connexion…", "Reconnexion…", "Avec quelques secondes de retard", "robot",
@@ -104,6 +108,7 @@ var translations = map[string]words{
 		"Aucune place n’est libre. Vous êtes numéro {} dans la file.",
 		"Impossible de charger la rediffusion. Nouvel essai…",
 		"Connexion impossible pour le moment. Réessayez.",
+		"Rien de prévu pour le moment",
 	},
 	"id": {
 		"Dengarkan", "Jeda", "Menghubungkan…", "Menghubungkan ulang…", "Tertinggal beberapa detik", "bot",
@@ -119,6 +124,7 @@ var translations = map[string]words{
 		"Tidak ada tempat kosong. Anda di urutan {} dalam antrean.",
 		"Rekaman tidak dapat dimuat. Mencoba lagi…",
 		"Tidak dapat terhubung saat ini. Coba lagi.",
+		"Belum ada jadwal",
 	},
 	"ar": {
 		"استمع", "إيقاف مؤقت", "جارٍ الاتصال…", "إعادة الاتصال…", "متأخر بضع ثوانٍ", "روبوت", "روبوتات تتلقى كل صوت على حدة:",
@@ -134,6 +140,7 @@ var translations = map[string]words{
 		"لا يوجد مكان شاغر. رقمك في قائمة الانتظار {}.",
 		"تعذّر تحميل التسجيل. جارٍ إعادة المحاولة…",
 		"تعذّر الاتصال الآن. حاول مرة أخرى.",
+		"لا شيء مجدول بعد",
 	},
 	"hi": {
 		"सुनें", "रोकें", "जुड़ रहा है…", "फिर जुड़ रहा है…", "कुछ सेकंड पीछे", "बॉट", "हर आवाज़ अलग-अलग पाने वाले बॉट:",
@@ -149,6 +156,7 @@ var translations = map[string]words{
 		"कोई जगह खाली नहीं है। कतार में आपका नंबर {} है।",
 		"रिकॉर्डिंग लोड नहीं हो सकी। फिर कोशिश हो रही है…",
 		"अभी कनेक्ट नहीं हो पा रहा। फिर कोशिश करें।",
+		"अभी कुछ शेड्यूल नहीं है",
 	},
 }
 

@@ -80,6 +80,9 @@ func wordsOf(language string) words {
 
 func with(words, what string) string { return strings.Replace(words, "{}", what, 1) }
 
+// FormatTime formats a time in UTC, because the reader's time zone is unknown.
+func FormatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04") + " UTC" }
+
 // state says whether the room is live, and if not, when.
 func (c Preview) state(w words) string {
 	switch c.State {
@@ -89,7 +92,7 @@ func (c Preview) state(w words) string {
 		if c.StartsAt.IsZero() {
 			return with(w.begins, "…")
 		}
-		return with(w.begins, c.StartsAt.UTC().Format("2006-01-02 15:04")+" UTC") // nobody knows where the reader is
+		return with(w.begins, FormatTime(c.StartsAt))
 	case room.Ended:
 		if c.Cancelled {
 			return w.cancelled

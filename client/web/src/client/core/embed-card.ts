@@ -13,7 +13,7 @@ export interface Card {
   link: string;
   locked: boolean;
   playable: boolean;
-  series: boolean;
+  room: string; // it changes in the player of a host, a show or a series
 }
 
 /** How long a node may take to send the card, and how many nodes one attempt tries. */
@@ -25,17 +25,17 @@ export class CardSource {
   /** api calls the current node. */
   readonly api: Api;
   readonly #route: Route;
-  readonly #room: string;
   readonly #path: string;
+  readonly #search: string;
   readonly #fetch: Fetch;
   #learnedAt = ""; // the node that last listed the others
 
-  constructor(href: string, room: string, send: Fetch = (url, init) => fetch(url, init)) {
+  constructor(href: string, send: Fetch = (url, init) => fetch(url, init)) {
     const { origin, pathname, search } = new URL(href); // in a sandbox, location.origin is "null"
     const { pin, invitation, token } = placeOf(href);
     this.#route = new Route(origin, pin);
-    this.#room = room;
-    this.#path = pathname + search;
+    this.#path = pathname;
+    this.#search = search;
     this.#fetch = send;
     this.api = new Api({ base: () => this.base, key: () => invitation, token: () => token ?? undefined, fetch: send });
   }
@@ -45,21 +45,25 @@ export class CardSource {
   }
 
   /** learn asks the current node for the others, unless it has already answered. Edges are left out, because the URL may have a token. */
-  async learn(): Promise<void> {
+  async learn(room: string): Promise<void> {
     const { base } = this;
     if (base === this.#learnedAt) return;
-    const nodes = await this.api.edges(this.#room).catch(() => null);
+    const nodes = await this.api.edges(room).catch(() => null);
     if (!nodes) return;
     this.#learnedAt = base;
     this.#route.learn([...nodes.filter(({ edge }) => !edge).map(({ url }) => url), this.#route.own]);
   }
 
-  /** card returns the current card, or undefined if no node has sent it. */
-  async card(): Promise<Card | undefined> {
+  /** card returns the current card, or undefined if no node has sent it. pinned selects that room instead of the current one of its series. */
+  async card(pinned?: string): Promise<Card | undefined> {
+    const query = new URLSearchParams(this.#search);
+    query.delete("live");
+    query.append("t", "0");
+    const target = pinned ? `/embed/${pinned}?${query}` : this.#path + this.#search;
     for (let tries = Math.min(triesMax, 1 + this.#route.others.length); tries > 0; tries--) {
       const { base } = this;
       try {
-        const response = await this.#fetch(base + this.#path, { headers: { Accept: "application/json" }, signal: AbortSignal.timeout(timeoutMs) });
+        const response = await this.#fetch(base + target, { headers: { Accept: "application/json" }, signal: AbortSignal.timeout(timeoutMs) });
         if (response.status === 429) return undefined;
         if (response.status < 500) return (await response.json()) as Card;
       } catch {

@@ -240,6 +240,9 @@ export default {
   share: {
     title: "Share this room",
     listeners: "Listener link",
+    live: "Live link",
+    series: "Link for the whole series",
+    liveLead: "It opens the live room, or else shows the next date and the latest replay.",
     speakers: "Speaker link",
     speakersLead: "Anyone with this link can speak.",
     make: "Create speaker link",

@@ -18,6 +18,7 @@ import { useApp, useCopy, useStore, useTitle } from "../shared/hooks.ts";
 import { Back, Calendar, Copy, Pencil, Play, Share } from "../shared/icons.tsx";
 import { LanguageChoice } from "../settings/language.tsx";
 import { Legal } from "../shared/legal.tsx";
+import { followsLive, occupied } from "../shared/live-link.ts";
 import { Player } from "./mini-player.tsx";
 import { ProfileSheet } from "../settings/profile.tsx";
 import { useShareOrigin } from "../shared/links.ts";
@@ -69,6 +70,9 @@ export function HostPage({ segment }: { segment: Segment }): JSX.Element {
   const name = host?.name || app.names.get(host?.user ?? "") || text.roles.host; // without a profile or a listed room, the node has no name
   useTitle(host ? `${name} · ${text.product}` : text.product);
   const link = hostLinkOf(origin, host?.user ?? "");
+  useEffect(() => {
+    if (host?.live[0] && followsLive() && !occupied()) app.go(`/r/${host.live[0].id}`, null, true);
+  }, [host]);
   return (
     <div class="host-page">
       <header class="bar">
@@ -104,8 +108,9 @@ export function HostPage({ segment }: { segment: Segment }): JSX.Element {
       <Player />
       {host && sheet === "share" && (
         <Dialog title={text.hostPage.share} close={close}>
-          <Link label={name} url={link} title={name} main />
+          <Link label={name} url={link} title={name} main named />
           <QR url={link} />
+          <Link label={text.share.live} lead={text.share.liveLead} url={`${origin}/u/${host.user}?live`} title={name} />
         </Dialog>
       )}
       {host && sheet === "calendar" && (

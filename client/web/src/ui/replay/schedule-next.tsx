@@ -9,10 +9,13 @@ import { text, when } from "../../text/text.ts";
 import { Create } from "../host/create.tsx";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { Calendar } from "../shared/icons.tsx";
+import { followsLive, occupied } from "../shared/live-link.ts";
 
 /** The first and the longest pause between requests while the next occurrence is being created, in milliseconds. */
 const retryMinMs = 500;
 const retryMaxMs = 30_000;
+/** The shortest pause before the page asks whether the next occurrence has started. */
+const refreshMs = 15_000;
 
 /** useNextOccurrence returns the current occurrence of an ended room's series, or null until the node has responded. */
 function useNextOccurrence(room: string, recurring: boolean): NextOccurrence | null {
@@ -21,8 +24,10 @@ function useNextOccurrence(room: string, recurring: boolean): NextOccurrence | n
   useEffect(() => {
     if (!recurring) return;
     let mounted = true;
+    let known = false;
     let timer: ReturnType<typeof setTimeout> | undefined;
     const load = async (pause: number) => {
+      if (document.hidden && known) return void (timer = setTimeout(() => void load(pause), refreshMs));
       const result = await app.api
         .of(room)
         .next()
@@ -31,8 +36,11 @@ function useNextOccurrence(room: string, recurring: boolean): NextOccurrence | n
       // All occurrences of a private room accept the same invitation key.
       const key = loadInvitation(room);
       if (result?.next && key !== "" && loadInvitation(result.next.id) === "") keepInvitation(result.next.id, key);
-      setFound(result);
-      if (!result || result.pending) timer = setTimeout(() => void load(Math.min(2 * pause, retryMaxMs)), pause * (1 + Math.random()));
+      known ||= result?.next !== undefined;
+      if (result) setFound(result);
+      if (result?.next?.state === "live" && followsLive() && !occupied()) return app.go(`/r/${result.next.id}?live`, null, true);
+      if (result?.next) timer = setTimeout(() => void load(retryMinMs), refreshMs * (1 + Math.random()));
+      else if (!result || result.pending) timer = setTimeout(() => void load(Math.min(2 * pause, retryMaxMs)), pause * (1 + Math.random()));
     };
     void load(retryMinMs);
     return () => {

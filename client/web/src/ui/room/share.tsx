@@ -23,10 +23,11 @@ export function ShareSheet({ session, view, close }: { session: Session; view: V
   const listeners = linkTo({ key: invitation });
   return (
     <Dialog title={text.share.title} close={close}>
-      <Link label={invitation ? text.admission.invitation : text.share.listeners} url={listeners} title={view.title} main named={invites} />
+      <Link label={invitation ? text.admission.invitation : text.share.listeners} url={listeners} title={view.title} main named={invites || view.series !== undefined} />
       {view.visibility === "private" && invitation === "" && <p class="soft fine">{text.admission.closed}</p>}
       {moderates(lastingRole(session)) && view.visibility && <Admission session={session} view={view} invitation={invitation} />}
       <QR url={listeners} />
+      {view.series && <Link label={text.share.series} lead={text.share.liveLead} url={linkTo({ key: invitation }, "?live")} title={view.title} />}
       {invites && view.state !== "ended" && <SpeakerLink session={session} view={view} />}
     </Dialog>
   );
@@ -83,6 +84,7 @@ export function useSend(): (title: string, url: string) => Promise<void> {
 
 interface LinkProps {
   label: string;
+  lead?: string;
   url: string;
   title: string;
   main?: boolean; // the buttons are in the dialog's footer
@@ -90,7 +92,7 @@ interface LinkProps {
 }
 
 /** Link shows a URL with buttons that copy and send it. */
-export function Link({ label, url, title, main, named }: LinkProps): JSX.Element {
+export function Link({ label, lead, url, title, main, named }: LinkProps): JSX.Element {
   const copy = useCopy();
   const send = useSend();
   const buttons = (
@@ -110,6 +112,7 @@ export function Link({ label, url, title, main, named }: LinkProps): JSX.Element
   return (
     <section class="share-link" aria-label={label}>
       <h3>{label}</h3>
+      {lead && <p class="soft fine">{lead}</p>}
       <p class="link-text" dir="ltr">
         {url}
       </p>
