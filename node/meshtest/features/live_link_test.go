@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rotunda"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 )
@@ -30,6 +31,8 @@ func startEmbeddedSeries(t *testing.T, fields string) *embeddedSeries {
 func (s *embeddedSeries) start() {
 	s.host.Expect(200, "POST", "/v1/rooms/"+s.room+"/start", "")
 	s.host.Expect(200, "POST", "/v1/rooms/"+s.room+"/recording", "")
+	s.host.Speak(rotunda.RoomID(s.room), 440)
+	time.Sleep(3 * time.Second) // a replay needs audio
 }
 
 // end ends the live occurrence, gives its recording that access, and returns its ID.

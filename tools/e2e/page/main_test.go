@@ -20,8 +20,8 @@ var long = []string{
 	"TestRecordAndReplay", "TestPageKeptReplay", "TestPageTranscript",
 	// offers.test.ts, control/room, control/auth/oidc and node/feature/recording.
 	"TestPageTurnsOfferWhatWorks", "TestPageRefusesInSentences", "TestReplayAfterAMove", "TestAccountsOnlyOffers",
-	// TestPagePrivateSeries and control/api/routes.
-	"TestPageSeriesLinks",
+	// TestPagePrivateSeries, control/api/routes and node/meshtest.
+	"TestPageSeriesLinks", "TestOneLinkFollowsASeries",
 	// The web client's unit tests, control/auth/oidc and node/meshtest/access.
 	"TestPeopleSignIn", "TestOnePersonTwoDevices", "TestBrowsersUseAnEdge", "TestPageWithoutStorage", "TestPageMicrophoneCheck",
 	"TestRealProvider", "TestPageExplainsWhyAListenerCannotHear", "TestPageCommandsPassWithManyTabs",
