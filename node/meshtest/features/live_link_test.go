@@ -90,7 +90,8 @@ func TestOneEmbedFollowsASeriesOrAHost(t *testing.T) {
 		s.start()
 		all(s.room, "live", plain, series, host)
 		all(first, "replay", pinned)
-		meshtest.WantText(t, "the live link", s.visitor.Expect(200, "GET", "/r/"+first+"?live", ""), true, "/embed/"+s.room+"?live")
+		meshtest.WantText(t, "the live link", s.visitor.Expect(302, "GET", "/r/"+first+"?live", ""), true, "/r/"+s.room+"?live")
+		meshtest.WantText(t, "its page", s.visitor.Expect(200, "GET", "/r/"+s.room+"?live", ""), true, "/embed/"+s.room+"?live")
 		second := s.end("public")
 		all(second, "replay, next", series, host)
 		all(first, "replay, next", plain, pinned)
@@ -103,7 +104,7 @@ func TestOneEmbedFollowsASeriesOrAHost(t *testing.T) {
 		s.host.CreateRoomWith(`{"title":"Secret","visibility":"private"}`)
 		all(second, "replay", series, host)
 		all(first, "replay", plain)
-		meshtest.WantText(t, "the live link", s.visitor.Expect(200, "GET", "/r/"+first+"?live", ""), false, s.room)
+		meshtest.WantText(t, "the live link", s.visitor.Expect(302, "GET", "/r/"+first+"?live", ""), true, second)
 
 		meshtest.WantText(t, "oEmbed", s.visitor.Expect(200, "GET", "/oembed?url=/u/"+s.host.ID(), ""), true, host+`\"`)
 		meshtest.WantText(t, "the host's page", s.visitor.Expect(200, "GET", "/u/"+s.host.ID(), ""), true, host+`"`)
