@@ -58,7 +58,8 @@ func (w *world) run(s script) (total response, err error) {
 	return total, nil
 }
 
-// measure runs a script several times. Noise only adds time, so the result is that of the fastest run after the first.
+// measure runs a script several times. Noise and the node's periodic work only add to a cost, so the result has the least time and the fewest
+// allocations of the runs after the first.
 func (w *world) measure(s script) (sample, error) {
 	w.collectGarbage()
 	var fastest response
@@ -69,9 +70,14 @@ func (w *world) measure(s script) (sample, error) {
 			return sample{}, err
 		}
 		unit = min(unit, reference())
+		fewest := total.allocations
+		if run > 1 {
+			fewest = min(fewest, fastest.allocations)
+		}
 		if run <= 1 || total.cpu < fastest.cpu {
 			fastest = total
 		}
+		fastest.allocations = fewest
 	}
 	references = append(references, unit)
 	return fastest.sample(unit), nil
