@@ -97,6 +97,8 @@ type Config struct {
 	// UserGone reports whether a user is banned from the mesh, or has deleted their profile after the given time. Their
 	// recurring rooms then stop. nil means that no user is.
 	UserGone func(u rotunda.UserID, since time.Time) bool
+	// Teams is nil if there are no shows.
+	Teams Teams
 	// CurrentName returns the name of a user who had the name known at the given time. If it is nil, names do not change.
 	CurrentName func(ctx context.Context, u rotunda.UserID, known string, at time.Time) (string, error)
 	// RecordingAllowed reports whether the next occurrence of a recurring room may start with recording on.

@@ -130,7 +130,8 @@ func (m *maintenance) applyToListed(ctx context.Context, rooms []*lobby.Entry) (
 	ok = true
 	for _, e := range rooms {
 		deleted := func(u rotunda.UserID) bool { return !m.c.deletedAt(u).Before(e.CreatedAt) }
-		named := (e.HostName != "" || e.State != room.Ended) && deleted(e.Host) || e.RecordingOwnerName != "" && deleted(e.RecordingOwner)
+		named := (e.HostName != "" || e.State != room.Ended) && deleted(e.Host) || e.RecordingOwnerName != "" && deleted(e.RecordingOwner) ||
+			e.ShowName != "" && deleted(e.Show)
 		shared := e.Recorded && !e.RecordingPrivate && deleted(cmp.Or(e.RecordingOwner, e.Host))
 		if (named || shared) && m.responsibleFor(e.ID) {
 			ok = m.applyTo(ctx, e.ID) && ok

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -86,7 +87,7 @@ func (m *maintenance) advanceSeries(ctx context.Context, id rotunda.RoomID) erro
 	}
 	gone := m.ownerGone(s.Series.Repeat)
 	switch {
-	case s.Phase == room.Scheduled && gone && s.Host == s.Series.Repeat.Host:
+	case s.Phase == room.Scheduled && gone && cmp.Or(s.Show, s.Host) == s.Series.Repeat.Host:
 		_, err = m.c.Do(ctx, id, node, room.End{Reason: room.EndedHostRemoved}) // queues the room again, which stops the series
 	case s.AwaitsNext():
 		var next rotunda.RoomID
@@ -103,8 +104,13 @@ func (m *maintenance) advanceSeries(ctx context.Context, id rotunda.RoomID) erro
 // createNext creates the occurrence after s and returns its ID, or "" if the series is abandoned. The idempotency key
 // determines the ID, so the log accepts only one node's attempt and the others get the existing room.
 func (m *maintenance) createNext(ctx context.Context, s *room.State) (rotunda.RoomID, error) {
-	host, cmd, ok, err := s.NextOccurrence(m.cfg.Now(), func(u rotunda.UserID, since time.Time) bool {
-		return m.c.Directory.Barred(s.Series.Repeat.Host, u) || m.cfg.UserGone != nil && m.cfg.UserGone(u, since)
+	next := m.c.nextHost(ctx, s)
+	if next == "" {
+		return "", nil
+	}
+	host, cmd, ok, err := s.NextOccurrenceOf(next, m.cfg.Now(), func(u rotunda.UserID, since time.Time) bool {
+		return s.Show != "" && m.cfg.Teams != nil && m.cfg.Teams.Left(s.Show, u).After(since) ||
+			m.c.Directory.Barred(s.Series.Repeat.Host, u) || m.cfg.UserGone != nil && m.cfg.UserGone(u, since)
 	})
 	if err != nil || !ok {
 		return "", err
@@ -118,6 +124,11 @@ func (m *maintenance) createNext(ctx context.Context, s *room.State) (rotunda.Ro
 		}
 	}
 	cmd.OlderNodes = m.c.someNodeLacks(rotunda.CapabilitySeriesBans)
+	if host.Name == "" && s.Show != "" && m.cfg.Teams != nil { // the host was not in the previous occurrence
+		if host.Name, err = m.cfg.Teams.MemberName(ctx, s.Show, host.User); err != nil {
+			return "", err
+		}
+	}
 	cmd.Record = cmd.Record && m.cfg.RecordingAllowed
 	id, _, err := m.c.Create(WithKey(ctx, "series "+s.Series.Seed+" after "+string(s.ID)), host, cmd)
 	return id, err

@@ -137,7 +137,7 @@ func (c *Control) HeadForEdge(id rotunda.RoomID, seen *EdgeView) (head eventlog.
 		return head, false
 	}
 	s.Barred = nil
-	owner := cmp.Or(s.Owner, s.Host)
+	owner := cmp.Or(s.Show, s.Owner, s.Host)
 	for _, u := range slices.Sorted(maps.Keys((*now.bans)[owner])) {
 		s.Barred = append(s.Barred, room.Bar{Host: owner, User: u})
 	}

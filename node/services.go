@@ -151,7 +151,7 @@ func (n *Node) controlConfig(s *services) control.Config {
 		Neighbours: &control.Neighbours{Members: n.mesh.Cores, Call: n.mesh.Call, Announce: n.announce}, PeerEntries: s.peerEntries,
 		Retention: n.cfg.Retention(), Expiry: s.expiry,
 		Erased: s.people.WasErased, ListenByRoom: !n.isEdge && len(n.logConfig().Endpoints) > 0,
-		Deletions: s.people, UserGone: s.userGone, CurrentName: s.people.CurrentName, RecordingAllowed: n.cfg.Recording.Allowed,
+		Deletions: s.people, Teams: s.people, UserGone: s.userGone, CurrentName: s.people.CurrentName, RecordingAllowed: n.cfg.Recording.Allowed,
 		Streams: map[rotunda.RoomID]control.RepairFunc{
 			people.Chain: s.people.Repair, residency.Chain: s.residency.Repair, audit.Stream: s.audit.Repair, join.Stream: n.joins.Repair,
 		},

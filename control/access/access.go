@@ -65,7 +65,7 @@ func (h Holder) RunsShow(s *room.State) bool {
 		return true
 	}
 	granted := c.Room == s.ID && (c.Caption || c.Role.OnStage() && !s.Spent(c.User, c.Role))
-	return c.User != "" && (granted || c.User == s.Owner() || s.Role(c.User).OnStage() || s.IsInvited(c.User) || s.Interprets(c.User) != "")
+	return c.User != "" && (granted || c.Show != "" || c.User == s.AppointedHost() || s.Role(c.User).OnStage() || s.IsInvited(c.User) || s.Interprets(c.User) != "")
 }
 
 // Request describes the connection for which a lease is opened.
@@ -114,13 +114,14 @@ func (r *Registry) admits(s *room.State, h Holder, bannedHolder holderCheck) err
 		return nil
 	}
 	v := h.Visitor
-	if issuer := s.LinkIssuer(v); issuer != "" && r.Banned(s, issuer) {
-		v.Proof = "" // a mesh-wide or host-wide ban may not be in this room's log
+	v.Team, v.Left = r.OnTeam(s, v.User), r.LeftTeam(s, v.User)
+	if issuer := s.LinkIssuer(v); issuer != "" && (r.Banned(s, issuer) || r.lapsedWithTeam(s, issuer)) {
+		v.Proof = "" // a mesh-wide or host-wide ban, or a change of the team, may not be in this room's log
 	}
 	if v.Proof != "" && !s.Entered(v.User, v.Proof) && bannedHolder(s) != "" {
 		v.Proof = "" // the links are retired, although the room's log does not say so yet
 	}
-	v.Uninvited = r.Banned(s, s.Inviter(v.User))
+	v.Uninvited = r.Banned(s, s.Inviter(v.User)) || r.lapsedWithTeam(s, s.Inviter(v.User))
 	if !s.Admits(v) {
 		return control.ErrUnknownRoom
 	}
@@ -164,7 +165,7 @@ func (r *Registry) RoomBan(s *room.State, c token.Claims) error {
 	case banned(c.User):
 		removal, _ := s.Removed(c.User)
 		return &room.BanError{Reason: removal.Reason}
-	case slices.ContainsFunc(c.Former.Users(), banned) && c.User != s.Owner() && !s.Role(c.User).OnStage():
+	case slices.ContainsFunc(c.Former.Users(), banned) && c.User != s.AppointedHost() && c.Show == "" && !s.Role(c.User).OnStage():
 		return &room.BanError{} // the reason was given to another user
 	}
 	return nil
@@ -205,7 +206,13 @@ func (l *Lease) check(s *room.State, bannedHolder holderCheck) error {
 	if l.request.Transport == Internal {
 		return nil
 	}
-	return r.admits(s, h, bannedHolder)
+	if err := r.admits(s, h, bannedHolder); err != nil {
+		return err
+	}
+	if l.request.Transport == Feed && h.Claims.Show != "" && !r.OnTeam(s, h.Claims.User) {
+		return ErrLeftTeam
+	}
+	return nil
 }
 
 // affects reports whether a change can end a lease.
@@ -228,6 +235,7 @@ func Actor(c token.Claims, id rotunda.RoomID) (room.Actor, error) {
 	}
 	return room.Actor{
 		User: c.User, Name: c.Name, Role: c.Role, Bot: c.Bot, Grant: c.Room != "" && c.Role.OnStage(), GuestSince: c.GuestCreated(), Token: c.Raw,
+		Show: c.Show,
 	}, nil
 }
 
@@ -247,7 +255,7 @@ func VisitorOf(ctx context.Context) room.Visitor {
 // ReaderOf is as whom the holder of a token reads the room: themselves, or nobody in particular where the token is for
 // another room, or for less than they are in this one. A token's role is a maximum for reading too.
 func ReaderOf(c token.Claims, s *room.State) rotunda.UserID {
-	if c.Manages(s.ID) {
+	if c.Manages(s.ID) || s.Show != "" && c.Show == s.Show && (s.Phase == room.Ended || !s.Moderates(c.User)) {
 		return room.ManagerReader
 	}
 	chair := rotunda.Cohost.Rank()

@@ -75,9 +75,9 @@ func (a *Router) admitLocally(ctx context.Context, op *Operation, id rotunda.Roo
 		return in, err
 	}
 	asUser := in.Visitor
-	asUser.Ticket = false
+	asUser.Ticket, asUser.Team = false, in.Claims.Show != ""
 	in.asOperator = in.Claims.Operator && !s.Admits(asUser)
-	in.runsRoom = in.Claims.Administers(id) || s.Role(in.Visitor.User).OnStage()
+	in.runsRoom = in.Claims.Administers(id) || in.Claims.Show != "" || s.Role(in.Visitor.User).OnStage()
 	if op.Purpose == ForWithdrawal && s.HasConsented(in.Visitor.User) { // a user can always withdraw consent
 		return in, nil
 	}

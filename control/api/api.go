@@ -161,7 +161,8 @@ func ClaimsOf(ctx context.Context) token.Claims {
 // API is the HTTP API of one node: a Router with the routes of all extensions.
 type API struct {
 	*Router
-	sweptBans map[room.Bar]bool // the bans that rooms which are not live were checked for; owned by RemoveBanned
+	sweptBans  map[room.Bar]bool                 // the bans that rooms which are not live were checked for; owned by RemoveBanned
+	departures map[rotunda.RoomID]departureCheck // only RemoveBanned uses it
 }
 
 // OptionalClaims returns the claims of the request's token, on a route that does not require one.

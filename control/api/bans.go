@@ -41,8 +41,8 @@ func (a *API) RemoveBanned(ctx context.Context) {
 		}
 	}
 	if !a.cfg.Self.Edge && a.cfg.Control.Available() {
-		if err := errors.Join(a.cancelBannedRooms(ctx, reasons), a.removeBannedPins(ctx)); err != nil && ctx.Err() == nil {
-			a.cfg.Logger.Warn("failed to remove a banned user's scheduled room or pin; will retry", "error", err)
+		if err := errors.Join(a.applyDepartures(ctx), a.cancelBannedRooms(ctx, reasons), a.removeBannedPins(ctx)); err != nil && ctx.Err() == nil {
+			a.cfg.Logger.Warn("failed to remove a banned user's scheduled room or pin, or a former member's role; will retry", "error", err)
 		}
 	}
 }
@@ -55,7 +55,10 @@ func (a *API) cancelBannedRooms(ctx context.Context, banned map[rotunda.UserID]s
 	var errs []error
 	scheduled := a.cfg.Control.Directory.List(room.Scheduled)
 	for _, e := range scheduled.Entries() {
-		if _, ok := banned[e.Host]; !ok {
+		if e.Show != "" && !a.cfg.People.Banned(e.Show) { // another member takes over
+			continue
+		}
+		if _, ok := banned[e.ShowOrHost()]; !ok && e.Show == "" {
 			continue
 		}
 		s, err := a.cfg.Control.Sync(ctx, e.ID) // the directory may lag behind a change of the host

@@ -53,6 +53,9 @@ func (a *Router) execute(ctx context.Context, op *Operation, id rotunda.RoomID, 
 	if _, takes := cmd.(room.TakeLink); takes && (a.cfg.Access.Banned(s, s.Issuer(room.SpeakerLinkKey)) || a.cfg.Access.BannedHolder(s) != "") {
 		return nil, fmt.Errorf("a ban has ended the speaker link; ask a host for a new one: %w", room.ErrForbidden)
 	}
+	if remove, ok := cmd.(room.Remove); ok && (remove.Ban || remove.Everywhere) && a.cfg.Access.OnTeam(s, remove.User) && !ClaimsOf(ctx).Operator {
+		return nil, fmt.Errorf("%s is on the show's team; an owner must remove them from it first: %w", remove.User, room.ErrConflict)
+	}
 	if edit, ok := cmd.(room.Edit); ok {
 		if err := a.CheckPolicy(edit.Policy); err != nil {
 			return nil, err

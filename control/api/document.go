@@ -38,6 +38,7 @@ func document(registry huma.Registry) *huma.OpenAPI {
 			{Name: "Rotation", Description: "Timed turns."},
 			{Name: "Notifications", Description: "Follow hosts, set reminders and subscribe to push notifications."},
 			{Name: "Profiles", Description: "Names, avatars and bios."},
+			{Name: "Shows", Description: "Profiles with a team, which own rooms, series and replays."},
 			{Name: "Reports", Description: "Report rooms and users to the operator."},
 			{Name: "Operator", Description: "Mesh administration. Requires a token with the operator scope."},
 			{Name: "Sign-in", Description: "Browser sign-in through the operator's identity provider."},

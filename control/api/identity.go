@@ -38,6 +38,11 @@ func (a *Router) authenticate(ctx context.Context, op *Operation, id rotunda.Roo
 	if err != nil {
 		return token.Claims{}, err
 	}
+	if id != "" && a.cfg.People.EverOnTeam(c.User) {
+		if s, err := a.cfg.Control.Get(ctx, id); err == nil { // a later step reports the error
+			c = a.cfg.Access.WithTeam(c, s)
+		}
+	}
 	return c, nil
 }
 
@@ -94,7 +99,9 @@ func (a *Router) describeActor(ctx context.Context, s *room.State, actor *room.A
 	switch cmd.(type) {
 	case room.Request, room.Accept:
 	default:
-		if !actor.Grant || s.Role(actor.User).OnStage() || room.Restricts(cmd) {
+		_, starts := cmd.(room.Start)
+		_, sets := cmd.(room.SetRole)
+		if !actor.Grant && (actor.Show == "" || !starts && !sets) || s.Role(actor.User).OnStage() || room.Restricts(cmd) {
 			return
 		}
 	}
@@ -174,6 +181,8 @@ func (a *Router) RoomActor(ctx context.Context, c token.Claims, id rotunda.RoomI
 	if err != nil {
 		return who, nil, err
 	}
+	c = a.cfg.Access.WithTeam(c, s) // id may be another room than the request's
+	who.Show, who.Role = c.Show, c.Role
 	who.Barred = a.cfg.Access.RoomBan(s, c) != nil && !s.Banned(c.User) // the room checks its own bans against its latest state
 	return who, s, nil
 }

@@ -88,7 +88,7 @@ func (a *Router) RenewToken(ctx context.Context, c token.Claims, id rotunda.Room
 	fresh, ok := renewed(c, a.cfg.Now())
 	if !ok && id != "" && mayGetOvertime(c) && a.cfg.Now().Before(c.Expires) {
 		s, err := a.cfg.Control.Get(ctx, id)
-		ok = err == nil && s.Phase != room.Ended && (s.Owner() == c.User || s.Role(c.User).OnStage())
+		ok = err == nil && s.Phase != room.Ended && (s.AppointedHost() == c.User || a.cfg.Access.OnTeam(s, c.User) || s.Role(c.User).OnStage())
 		fresh = c
 		fresh.Room, fresh.Create, fresh.Expires = id, false, c.Expires.Add(overtime)
 	}

@@ -154,7 +154,7 @@ func (a *Router) inAudience(ctx context.Context, c token.Claims, id rotunda.Room
 		return false
 	}
 	s, err := a.cfg.Control.Get(ctx, id)
-	return err != nil || s.Host != c.User && !s.Role(c.User).OnStage()
+	return err != nil || s.Host != c.User && c.Show == "" && !s.Role(c.User).OnStage()
 }
 
 // metered wraps the handler of an operation, so that it runs only within the caller's budgets and is charged what it stores.

@@ -59,7 +59,7 @@ func (d *Directory) Page(ctx context.Context, r lobby.Request) lobby.Page {
 // RoomsOf returns an index of the rooms that a user hosts or has published, for lobby.Index.Host. Of the archived ones, it has
 // at least the newest limit rooms and limit replays. complete is false if the archive cannot be read.
 func (d *Directory) RoomsOf(ctx context.Context, user rotunda.UserID, limit int) (index *lobby.Index, complete bool) {
-	concerns, rooms := func(e *lobby.Entry) bool { return e.Host == user || e.Publisher == user }, []*lobby.Entry(nil)
+	concerns, rooms := func(e *lobby.Entry) bool { return e.Host == user || e.Publisher == user || e.Show == user }, []*lobby.Entry(nil)
 	own, ended := lobby.NewIndex("", slices.DeleteFunc(d.RoomsWith(user), func(e *lobby.Entry) bool { return !concerns(e) })), d.List(room.Ended)
 	empty, err := d.archiveEmpty(ctx)
 	for _, prefix := range []string{lobby.UserPrefix(user), lobby.PublishedPrefix(user)} {

@@ -59,7 +59,7 @@ func (e *Entry) listPrefixes() []string {
 	keys := []string{RestrictedPrefix}
 	if !e.ID.Fenced() {
 		keys = []string{allPrefix}
-		for _, u := range []rotunda.UserID{e.Host, e.Creator, e.Publisher, e.RecordingOwner} {
+		for _, u := range []rotunda.UserID{e.Host, e.Creator, e.Publisher, e.RecordingOwner, e.Show} {
 			if u != "" && !slices.Contains(keys, UserPrefix(u)) {
 				keys = append(keys, UserPrefix(u))
 			}
@@ -81,7 +81,10 @@ func (q Query) ArchivePrefixes() []string {
 	case q.external != "":
 		return append(prefixes, externalPrefix(q.external))
 	case f.Mine:
-		return append(prefixes, UserPrefix(q.caller.User))
+		for _, u := range q.Users() {
+			prefixes = append(prefixes, UserPrefix(u))
+		}
+		return prefixes
 	case len(f.Hosts) > 0:
 		for _, host := range slices.Compact(slices.Sorted(slices.Values(f.Hosts))) {
 			if host.Valid() == nil {

@@ -69,6 +69,9 @@ func (q Query) byBackend() bool { return q.caller.Backend && q.caller.Room == ""
 // owns reports whether the room is one of the caller's own. The owner of a private room's recording may no longer be
 // admitted to that room.
 func (c Caller) owns(e *Entry) bool {
+	if e.Show != "" {
+		return c.Room == "" && (slices.Contains(c.Shows, e.Show) || c.User == e.Host && e.State != room.Ended)
+	}
 	return c.Room == "" && c.User != "" && (c.User == e.Host || c.User == e.Creator || c.User == e.RecordingOwner && !e.ID.Private())
 }
 
@@ -80,11 +83,11 @@ func (q Query) passesFilter(e *Entry) bool {
 	case f.Mine && (!q.caller.owns(e) || e.erased()):
 		return false
 	}
-	return len(f.Hosts) == 0 || slices.Contains(f.Hosts, cmp.Or(e.Publisher, e.Host)) || f.OnStage && slices.ContainsFunc(f.Hosts, e.hasSpeaker)
+	return len(f.Hosts) == 0 || slices.Contains(f.Hosts, cmp.Or(e.Publisher, e.ShowOrHost())) || f.OnStage && slices.ContainsFunc(f.Hosts, e.hasSpeaker)
 }
 
 func (e *Entry) hasSpeaker(u rotunda.UserID) bool {
-	return slices.Contains(e.MoreSpeakers, u) || slices.ContainsFunc(e.Faces, func(f room.Face) bool { return f.User == u })
+	return e.State == room.Live && e.Host == u || slices.Contains(e.MoreSpeakers, u) || slices.ContainsFunc(e.Faces, func(f room.Face) bool { return f.User == u })
 }
 
 // erased reports whether the room was erased. Every other room has a title.

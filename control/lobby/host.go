@@ -23,7 +23,7 @@ type Host struct {
 // none. Rooms that are restricted to regions are omitted, because calendars and link previews are stored elsewhere.
 func (s *Index) Host(q Query, user rotunda.UserID) (h Host, ok bool) {
 	for _, e := range s.entries {
-		hosts, published := e.Host == user, q.hasReplay(e) && cmp.Or(e.Publisher, e.Host) == user
+		hosts, published := e.ShowOrHost() == user, q.hasReplay(e) && cmp.Or(e.Publisher, e.Host) == user
 		credited, creditedName := e.Credited()
 		if !hosts && !published && credited != user || e.ID.Fenced() || e.ID.Private() || e.Visibility != "" || e.erased() {
 			continue
@@ -44,7 +44,7 @@ func (s *Index) Host(q Query, user rotunda.UserID) (h Host, ok bool) {
 			continue
 		}
 		if h.Name == "" {
-			h.Name, h.Language = e.HostName, e.Language
+			h.Name, h.Language = cmp.Or(e.ShowName, e.HostName), e.Language
 		}
 		switch e.State {
 		case room.Live:

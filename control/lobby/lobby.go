@@ -108,8 +108,9 @@ type Query struct {
 // Caller identifies the user who requests a list. Unlisted rooms appear only for their host and creator, for tokens
 // that name them, for operators, and for a backend that asks for their external ID.
 type Caller struct {
-	User     rotunda.UserID // empty if anonymous
-	Room     rotunda.RoomID // the room that the token is limited to, if any
+	User     rotunda.UserID   // empty if anonymous
+	Room     rotunda.RoomID   // the room that the token is limited to, if any
+	Shows    []rotunda.UserID // the shows on whose teams the user is
 	Operator bool
 	Backend  bool // may create rooms for other users
 }

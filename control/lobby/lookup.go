@@ -68,7 +68,7 @@ func (l *Lookup) countHost(e *Entry, by int) {
 
 // users returns the users whom a room's summary names, apart from the banned ones.
 func (e *Entry) users() []rotunda.UserID {
-	users := append([]rotunda.UserID{e.Host, e.Creator, e.Publisher, e.RecordingOwner}, e.MoreSpeakers...)
+	users := append([]rotunda.UserID{e.Host, e.Creator, e.Publisher, e.RecordingOwner, e.Show}, e.MoreSpeakers...)
 	for _, f := range e.Faces {
 		users = append(users, f.User)
 	}
@@ -111,7 +111,7 @@ func (l *Lookup) Lookalikes(page []*Entry) map[rotunda.RoomID]bool {
 // Users returns users such that Lookup.Of finds every room that matches q. It returns nil if there are no such users.
 func (q Query) Users() []rotunda.UserID {
 	if q.filter.Mine {
-		return []rotunda.UserID{q.caller.User}
+		return append([]rotunda.UserID{q.caller.User}, q.caller.Shows...)
 	}
 	return q.filter.Hosts
 }

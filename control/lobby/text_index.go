@@ -27,7 +27,7 @@ func (t *TextIndex) Add(rooms []*Entry) {
 	for _, e := range rooms {
 		prefixes := e.listPrefixes()
 		if e.ID.Fenced() {
-			prefixes = append(prefixes, UserPrefix(e.Host), UserPrefix(e.Creator), UserPrefix(e.RecordingOwner))
+			prefixes = append(prefixes, UserPrefix(e.Host), UserPrefix(e.Creator), UserPrefix(e.RecordingOwner), UserPrefix(e.Show))
 		}
 		hidden := e.Visibility != "" || !e.Replay && !e.Listed()
 		t.rooms = append(t.rooms, indexedRoom{e.EndedKey(), e.signature, e.words, " " + strings.Join(prefixes, " "), hidden})

@@ -146,10 +146,7 @@ func (s *State) applyMembers(removed, added map[string]time.Time) {
 	}
 	for key := range removed {
 		show, u, _ := parse(key)
-		s.indexMember(show, u, "")
-		if delete(s.Teams[show].Members, u); len(s.Teams[show].Members) == 0 {
-			delete(s.Teams, show)
-		}
+		s.dropMember(show, u)
 	}
 	for key, since := range added {
 		show, u, role := parse(key)

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/sanitize"
+	"rotunda/internal/instant"
 )
 
 // Limits of shows.
@@ -41,6 +43,41 @@ func (s *Store) Member(show, u rotunda.UserID) (m Member) {
 	return m
 }
 
+// Left returns when u left a show's team, or zero.
+func (s *Store) Left(show, u rotunda.UserID) time.Time { return s.Member(show, u).Left() }
+
+// TeamVersion returns the time of the latest change of a show's members.
+func (s *Store) TeamVersion(show rotunda.UserID) (changed time.Time) {
+	s.stream.View(func(st *State) {
+		for _, m := range st.Teams[show].Members {
+			changed = instant.Later(changed, m.Changed)
+		}
+	})
+	return changed
+}
+
+// EverOnTeam reports whether u is a current or former member of any team.
+func (s *Store) EverOnTeam(u rotunda.UserID) (ever bool) {
+	s.stream.View(func(st *State) { ever = len(st.shows[u]) > 0 })
+	return ever
+}
+
+// MemberName returns the current name of a member of a show. Its error is that of CurrentName.
+func (s *Store) MemberName(ctx context.Context, show, u rotunda.UserID) (string, error) {
+	m := s.Member(show, u)
+	return s.CurrentName(ctx, u, m.Name, m.Since)
+}
+
+// Heir returns the preferred user if they are a member of a show and not banned. Otherwise it returns the first such member, or "".
+func (s *Store) Heir(show, preferred rotunda.UserID) rotunda.UserID {
+	var active []rotunda.UserID
+	s.stream.View(func(st *State) { active = st.active(show) })
+	if len(active) == 0 {
+		return ""
+	}
+	return active[max(0, slices.Index(active, preferred))]
+}
+
 // Team returns a copy of a show's team, and whether the show exists.
 func (s *Store) Team(show rotunda.UserID) (t Team, ok bool) {
 	s.stream.View(func(st *State) {
@@ -50,9 +87,9 @@ func (s *Store) Team(show rotunda.UserID) (t Team, ok bool) {
 	return t, len(t.Current()) > 0
 }
 
-// ShowsOf returns the shows on whose teams u is, sorted. The caller must not modify the result.
+// ShowsOf returns the shows on whose teams u is, sorted.
 func (s *Store) ShowsOf(u rotunda.UserID) (shows []rotunda.UserID) {
-	s.stream.View(func(st *State) { shows = st.shows[u] })
+	s.stream.View(func(st *State) { shows = st.showsOf(u) })
 	return shows
 }
 
@@ -76,6 +113,19 @@ func (s *Store) MovedTo(u rotunda.UserID) (show rotunda.UserID, page bool) {
 		}
 	})
 	return show, page
+}
+
+// PagesMovedSince returns the users whose pages became those of shows after since, with the times.
+func (s *Store) PagesMovedSince(since time.Time) map[rotunda.UserID]time.Time {
+	moved := map[rotunda.UserID]time.Time{}
+	s.stream.View(func(st *State) {
+		for u, m := range st.Moves {
+			if m.Page && m.Changed.After(since) {
+				moved[u] = m.Changed
+			}
+		}
+	})
+	return moved
 }
 
 // require returns an error unless u has at least the given role in a show.
@@ -108,8 +158,8 @@ func (s *Store) SyncTeams(ctx context.Context) {
 	}
 }
 
-// CreateShow creates a show whose owner is by. Errors: ErrInvalid, ErrFull, ErrUnavailable, ErrUnknownOutcome.
-func (s *Store) CreateShow(ctx context.Context, by rotunda.UserID, p Profile) (rotunda.UserID, error) {
+// CreateShow creates a show whose owner is by, who has the given name. Errors: ErrInvalid, ErrFull, ErrUnavailable, ErrUnknownOutcome.
+func (s *Store) CreateShow(ctx context.Context, by rotunda.UserID, name string, p Profile) (rotunda.UserID, error) {
 	if _, err := p.checked(); err != nil {
 		return "", err
 	}
@@ -121,7 +171,7 @@ func (s *Store) CreateShow(ctx context.Context, by rotunda.UserID, p Profile) (r
 		if len(st.Teams) >= showsMax {
 			return Fact{}, fmt.Errorf("shows: %w", ErrFull)
 		}
-		return st.decideMember(by, show, by, TeamOwner, now)
+		return st.decideMember(by, show, by, name, TeamOwner, now)
 	})
 	if err == nil {
 		_, err = s.EditProfile(ctx, show, time.Time{}, func(stored *Profile) { *stored = p })
@@ -130,18 +180,22 @@ func (s *Store) CreateShow(ctx context.Context, by rotunda.UserID, p Profile) (r
 }
 
 // decideMember returns the fact that gives u a role in a show, or removes them if the role is empty.
-func (s *State) decideMember(by, show, u rotunda.UserID, role TeamRole, now time.Time) (Fact, error) {
+func (s *State) decideMember(by, show, u rotunda.UserID, name string, role TeamRole, now time.Time) (Fact, error) {
 	joins := role != "" && !s.actsFor(u, show, TeamHost)
 	otherOwner := slices.ContainsFunc(s.active(show), func(o rotunda.UserID) bool { return o != u && s.actsFor(o, show, TeamOwner) })
 	switch {
 	case joins && len(s.Teams[show].Current()) >= TeamMax:
 		return Fact{}, fmt.Errorf("%w: a team can have %d members", ErrFull, TeamMax)
-	case joins && len(s.shows[u]) >= UserShowsMax:
+	case joins && len(s.showsOf(u)) >= UserShowsMax:
 		return Fact{}, fmt.Errorf("%w: a user can be on %d teams", ErrFull, UserShowsMax)
 	case role != TeamOwner && !otherOwner:
 		return Fact{}, ErrLastOwner
 	}
-	return Fact{At: now, By: by, Show: show, User: u, Member: s.changedMember(show, u, role, now)}, nil
+	m := s.changedMember(show, u, role, now)
+	if joins {
+		m.Name = sanitize.Name(name)
+	}
+	return Fact{At: now, By: by, Show: show, User: u, Member: m}, nil
 }
 
 // writeTeam is like write, but decides on the latest teams, because a refusal is not retried.
@@ -161,13 +215,13 @@ func (s *Store) SetRole(ctx context.Context, by, show, u rotunda.UserID, role Te
 		if st.Teams[show].Members[u].Role == "" {
 			return Fact{}, fmt.Errorf("member: %w", ErrUnknown)
 		}
-		return st.decideMember(by, show, u, role, now)
+		return st.decideMember(by, show, u, "", role, now)
 	})
 }
 
 // Appoint makes any user an owner of a show, on the order of an operator. Errors: ErrInvalid, ErrUnknown, ErrFull, ErrUnavailable,
 // ErrUnknownOutcome.
-func (s *Store) Appoint(ctx context.Context, by, show, u rotunda.UserID) error {
+func (s *Store) Appoint(ctx context.Context, by, show, u rotunda.UserID, name string) error {
 	if u.Valid() != nil || u.IsShow() {
 		return fmt.Errorf("user: %w: it must be the ID of a person", ErrInvalid)
 	}
@@ -178,7 +232,7 @@ func (s *Store) Appoint(ctx context.Context, by, show, u rotunda.UserID) error {
 		if _, banned := st.Banned[u]; banned {
 			return Fact{}, fmt.Errorf("user: %w: %s is banned", ErrInvalid, u)
 		}
-		return st.decideMember(by, show, u, TeamOwner, now)
+		return st.decideMember(by, show, u, name, TeamOwner, now)
 	})
 }
 
@@ -205,7 +259,7 @@ func (s *Store) setInvitation(ctx context.Context, by, show rotunda.UserID, i In
 
 // Join makes u a host of the show whose invitation link has the key. A member keeps their role.
 // Errors: ErrNotOnTeam, ErrFull, ErrUnavailable, ErrUnknownOutcome.
-func (s *Store) Join(ctx context.Context, u, show rotunda.UserID, key string) error {
+func (s *Store) Join(ctx context.Context, u rotunda.UserID, name string, show rotunda.UserID, key string) error {
 	if s.Require(ctx, u, show, TeamHost) == nil {
 		return nil
 	}
@@ -213,18 +267,29 @@ func (s *Store) Join(ctx context.Context, u, show rotunda.UserID, key string) er
 		if i := st.Teams[show].Invitation; subtle.ConstantTimeCompare([]byte(i.Hash), []byte(invitationHash(key))) != 1 || now.After(i.Expires) {
 			return Fact{}, fmt.Errorf("%w: the invitation is wrong or has ended; ask an owner for a new one", ErrNotOnTeam)
 		}
-		return st.decideMember(u, show, u, max(TeamHost, st.Teams[show].Members[u].Role), now)
+		return st.decideMember(u, show, u, name, max(TeamHost, st.Teams[show].Members[u].Role), now)
 	})
 	return err
 }
 
-// Redirect makes u's feed and calendar redirect to those of a show that u owns, or ends that if show is empty.
+// Redirect makes u's feed and calendar redirect to those of a show that u owns.
 // Errors: ErrNotOnTeam, ErrUnavailable, ErrUnknownOutcome.
 func (s *Store) Redirect(ctx context.Context, u, show rotunda.UserID, page bool) error {
-	return s.writeTeam(ctx, FactMove, func(st *State, now time.Time) (f Fact, err error) {
-		if show != "" {
-			err = st.require(u, show, TeamOwner)
-		}
-		return Fact{At: now, By: u, User: u, Move: Move{Show: show, Page: page, Changed: after(st.Moves[u].Changed, now)}}, err
+	return s.writeTeam(ctx, FactMove, func(st *State, now time.Time) (Fact, error) {
+		was := st.Moves[u]
+		move := Move{Show: show, Page: page || was.Page && was.Show == show, Changed: after(was.Changed, now)}
+		return Fact{At: now, By: u, User: u, Move: move}, st.require(u, show, TeamOwner)
 	})
+}
+
+// EndRedirect reverses Redirect. Errors: ErrUnavailable, ErrUnknownOutcome.
+func (s *Store) EndRedirect(ctx context.Context, u rotunda.UserID) error {
+	s.SyncTeams(ctx)
+	if show, _ := s.MovedTo(u); show == "" {
+		return nil
+	}
+	_, err := s.write(ctx, FactMove, func(st *State, now time.Time) (Fact, error) {
+		return Fact{At: now, By: u, User: u, Move: Move{Changed: after(st.Moves[u].Changed, now)}}, nil
+	})
+	return err
 }

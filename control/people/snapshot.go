@@ -30,8 +30,8 @@ func decodeState(data []byte) (*State, error) {
 		s.show(u, p)
 	}
 	for show, t := range s.Teams {
-		for u, m := range t.Members {
-			s.indexMember(show, u, m.Role)
+		for u := range t.Members {
+			s.indexMember(show, u, true)
 		}
 	}
 	return s, nil

@@ -85,7 +85,7 @@ type State struct {
 	Moves map[rotunda.UserID]Move `json:"moves,omitempty"` // by user
 
 	pictures map[avatar.Hash]picture             // of the profiles
-	shows    map[rotunda.UserID][]rotunda.UserID // of each current member of a team
+	shows    map[rotunda.UserID][]rotunda.UserID // of each current or former member of a team
 }
 
 // picture is a picture that profiles show.

@@ -28,8 +28,17 @@ const formerMax = 500
 // Member is a current or former member of a team.
 type Member struct {
 	Role    TeamRole  `json:"role,omitempty"` // empty for a former member
+	Name    string    `json:"name,omitempty"` // when the user joined, for users without a profile; a former member has none
 	Since   time.Time `json:"since"`          // when the user joined the team, or left it
 	Changed time.Time `json:"changed"`        // orders the versions of this entry after a restore
+}
+
+// Left returns when a former member left the team. It is zero for any other user.
+func (m Member) Left() time.Time {
+	if m.Role != "" {
+		return time.Time{}
+	}
+	return m.Since
 }
 
 // Invitation is the link with which users join a team.
@@ -77,7 +86,7 @@ func (s *State) changedMember(show, u rotunda.UserID, role TeamRole, at time.Tim
 	was := s.Teams[show].Members[u]
 	next := Member{Role: role, Since: at, Changed: after(was.Changed, at)}
 	if was.Role != "" && role != "" {
-		next.Since = was.Since
+		next.Since, next.Name = was.Since, was.Name
 	}
 	return next
 }
@@ -100,17 +109,30 @@ func (s *State) setMember(show, u rotunda.UserID, m Member) {
 		t.Members = map[rotunda.UserID]Member{}
 	}
 	t.Members[u], s.Teams[show] = m, t
-	s.indexMember(show, u, m.Role)
+	s.indexMember(show, u, true)
 	if len(t.Members) > formerMax+TeamMax {
 		former := slices.DeleteFunc(slices.Sorted(maps.Keys(t.Members)), func(u rotunda.UserID) bool { return t.Members[u].Role != "" })
-		delete(t.Members, slices.MinFunc(former, func(a, b rotunda.UserID) int { return t.Members[a].Since.Compare(t.Members[b].Since) }))
+		s.dropMember(show, slices.MinFunc(former, func(a, b rotunda.UserID) int { return t.Members[a].Since.Compare(t.Members[b].Since) }))
 	}
 }
 
-// indexMember updates the list of u's shows. The lists are never changed in place.
-func (s *State) indexMember(show, u rotunda.UserID, role TeamRole) {
-	shows := slices.DeleteFunc(slices.Clone(s.shows[u]), func(other rotunda.UserID) bool { return other == show })
-	if role != "" {
+// dropMember deletes u's entry in a show's team, and the team with its last entry.
+func (s *State) dropMember(show, u rotunda.UserID) {
+	s.indexMember(show, u, false)
+	if delete(s.Teams[show].Members, u); len(s.Teams[show].Members) == 0 {
+		delete(s.Teams, show)
+	}
+}
+
+// showsOf returns the shows of which u is a current member, sorted.
+func (s *State) showsOf(u rotunda.UserID) []rotunda.UserID {
+	return slices.DeleteFunc(slices.Clone(s.shows[u]), func(show rotunda.UserID) bool { return !s.actsFor(u, show, TeamHost) })
+}
+
+// indexMember updates the list of the teams that have an entry for u.
+func (s *State) indexMember(show, u rotunda.UserID, has bool) {
+	shows := slices.DeleteFunc(s.shows[u], func(other rotunda.UserID) bool { return other == show })
+	if has {
 		shows = append(shows, show)
 	}
 	slices.Sort(shows)
@@ -140,7 +162,7 @@ func (s *State) ensureOwner(show rotunda.UserID, at time.Time) {
 
 // applyBanToTeams follows the start or the end of a ban. A banned user stays on their teams, because the ban can be lifted.
 func (s *State) applyBanToTeams(u rotunda.UserID, at time.Time) {
-	for _, show := range s.shows[u] {
+	for _, show := range s.showsOf(u) {
 		s.setInvitation(show, Invitation{Changed: after(s.Teams[show].Invitation.Changed, at)})
 		s.ensureOwner(show, at)
 	}
@@ -151,7 +173,7 @@ func (s *State) applyDeletionToTeams(u rotunda.UserID, at time.Time) {
 	for _, member := range s.Teams[u].Current() {
 		s.setMember(u, member, s.changedMember(u, member, "", at))
 	}
-	for _, show := range s.shows[u] {
+	for _, show := range s.showsOf(u) {
 		s.setMember(show, u, s.changedMember(show, u, "", at))
 		if s.ensureOwner(show, at); len(s.Teams[show].Current()) == 0 {
 			s.Forgotten[show] = at
@@ -161,7 +183,13 @@ func (s *State) applyDeletionToTeams(u rotunda.UserID, at time.Time) {
 
 // sweepTeams drops the teams of shows that were deleted long ago, and the redirects to them.
 func (s *State) sweepTeams() {
-	maps.DeleteFunc(s.Teams, func(show rotunda.UserID, t Team) bool { return len(t.Current()) == 0 && s.Forgotten[show].IsZero() })
+	for show, t := range s.Teams {
+		if len(t.Current()) == 0 && s.Forgotten[show].IsZero() {
+			for u := range t.Members {
+				s.dropMember(show, u)
+			}
+		}
+	}
 	maps.DeleteFunc(s.Moves, func(_ rotunda.UserID, m Move) bool { return s.Teams[m.Show].Members == nil })
 }
 

@@ -1,9 +1,11 @@
 package room
 
 import (
+	"cmp"
 	"crypto/subtle"
 	"fmt"
 	"slices"
+	"time"
 
 	"rotunda"
 )
@@ -61,6 +63,9 @@ type Visitor struct {
 	SignedIn bool           // the user is not a guest
 	Ticket   bool           // the token names this room or is an operator token
 	Proof    string         // the KeyProof of the key of an invitation link or the speaker link
+	// Team is set if the user is on the team of the room's show. Left is when they left it, which has ended what they had as a member.
+	Team bool
+	Left time.Time
 	// Uninvited is set if the user's pending invitation must not admit them, because its issuer is banned.
 	Uninvited bool
 	// Inspecting is set for an operator who listens in through the operator API. The room's lock does not apply to them.
@@ -80,11 +85,11 @@ func (s *State) Visibility() Visibility {
 
 // Admits reports whether a visitor may access the room. Bans and locks are checked separately, by Admitted.
 //
-// Besides the users that its Admission allows, a private room admits users who are on stage or invited to it, and the
+// Besides the users that its Admission allows, a private room admits its show's team, users who are on stage or invited to it, and the
 // owners of its recording and its attendance report. After the room has ended, it also admits the recorded speakers.
 func (s *State) Admits(v Visitor) bool {
 	a, u := s.Admission, v.User
-	if !s.ID.Private() || v.Ticket || v.SignedIn && a.SignedIn || s.accepts(InvitationLink, v.Proof) || s.accepts(SpeakerLinkKey, v.Proof) {
+	if !s.ID.Private() || v.Ticket || v.Team || v.SignedIn && a.SignedIn || s.accepts(InvitationLink, v.Proof) || s.accepts(SpeakerLinkKey, v.Proof) {
 		return true
 	}
 	if _, ok := s.retiredLink(v); ok {
@@ -92,6 +97,9 @@ func (s *State) Admits(v Visitor) bool {
 	}
 	_, member := slices.BinarySearch(a.Members, u)
 	recorded := s.Phase == Ended && s.HasConsented(u) && s.SSRC(u) != 0 // any listener can consent, so check that the user also had an audio track
+	if !v.Left.IsZero() && (s.SeatedBefore(u, v.Left) || !s.Role(u).OnStage() && !s.expects(u) && !s.agreed[u].At.After(v.Left)) {
+		return member
+	}
 	return u != "" && (member || s.belongsTo(u) || s.Role(u).OnStage() || s.expects(u) && !(v.Uninvited && s.Interprets(u) == "") || recorded)
 }
 
@@ -116,7 +124,7 @@ func sameHash(a, b string) bool {
 func (c SetAdmission) decide(d *draft) error {
 	next, err := c.applied(d.State, d.actor.User)
 	if err == nil && !next.equal(d.Admission) {
-		if d.Phase != Ended || d.actor.System || d.actor.User == d.Admission.Creator { // a former co-host must not close later rooms
+		if d.Phase != Ended || d.actor.System || d.actor.ActsFor(cmp.Or(d.Show, d.Admission.Creator)) { // a former co-host must not close later rooms
 			d.noteRevoked(&next)
 		}
 		d.emit(EventAdmission{Admission: next})

@@ -12,6 +12,9 @@ func (s *State) Apply(e Event) {
 	if e.Fact {
 		s.adopt(e.ID)
 	}
+	if e.Team {
+		put(&s.team, e.By, true)
+	}
 	switch {
 	case e.Body == nil:
 	case e.ChangesOnlyQueue() || s.Recording.Since.IsZero() && !e.Is[EventRecording](): // most events need no passes over the stage

@@ -9,13 +9,13 @@ import (
 // Attendance is the part of a room's state that concerns its attendance report. Package attendance stores the report
 // itself. Attendance is zero unless Setup.Attendance is set.
 type Attendance struct {
-	Owner rotunda.UserID `json:"owner,omitempty"` // the room's first host
+	Owner rotunda.UserID `json:"owner,omitempty"` // the room's show, or else its first host
 	Ready bool           `json:"ready,omitempty"` // the log has an EventAttendanceReady
 }
 
 // ViewAttendance tells everyone in a room that attendance is kept.
 type ViewAttendance struct {
-	Owner rotunda.UserID `json:"owner" doc:"The room's first host. Only this user and the room's back end can read the report." example:"u17"`
+	Owner rotunda.UserID `json:"owner" doc:"The room's show, or else its first host. Only this owner and the room's back end can read the report." example:"u17"`
 	Ready bool           `json:"ready" doc:"Whether the event attendance_ready has occurred." example:"false"`
 }
 
@@ -57,7 +57,7 @@ func (s *State) AwaitsAttendance() bool {
 // OwnsAttendance reports whether the actor may read the attendance report. A user who became host later may not, because
 // the role can pass to any speaker automatically. A token that is limited to a role below host does not grant this right.
 func (s *State) OwnsAttendance(a Actor) bool {
-	return s.KeepsAttendance() && a.User == s.Attendance.Owner && (a.Role == rotunda.NoRole || a.Role == rotunda.Host)
+	return a.ActsFor(s.Attendance.Owner)
 }
 
 func (s *State) viewAttendance(v *View) {

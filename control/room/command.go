@@ -14,6 +14,8 @@ type Actor struct {
 	Role rotunda.Role
 	// Grant says that the token names this room and Role: an operator's grant of that role, which counts once.
 	Grant bool
+	// Show is set if the actor is on the team of that show, which owns the room.
+	Show rotunda.UserID `json:",omitempty"`
 	// Barred says that the host of this room has banned the actor from all of their rooms (Summary.Barred).
 	Barred bool
 	// Bot is set if the actor's token has the claim "bot".

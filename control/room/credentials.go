@@ -62,8 +62,10 @@ func (s *State) hash(c Credential) string {
 	panic("room: unknown credential " + string(c))
 }
 
-// lapsed reports whether an issuer no longer has the role of host or co-host.
-func (s *State) lapsed(issuer rotunda.UserID) bool { return issuer != "" && !s.Moderates(issuer) }
+// lapsed reports whether an issuer no longer has the role of host or co-host, and is not on the show's team.
+func (s *State) lapsed(issuer rotunda.UserID) bool {
+	return issuer != "" && !s.Moderates(issuer) && !s.team[issuer]
+}
 
 // accepts reports whether hash is that of the room's valid credential of a kind.
 func (s *State) accepts(c Credential, hash string) bool {

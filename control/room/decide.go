@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"time"
@@ -46,7 +47,7 @@ func (d *draft) emit[B Body](body B) {
 	if prepares {
 		p.prepare(d)
 	}
-	e := Event{Seq: d.Seq + 1, At: d.now, By: d.by(), Body: body}
+	e := Event{Seq: d.Seq + 1, At: d.now, By: d.by(), Team: d.by() != "" && d.actor.Show != "", Body: body}
 	if e.kind().traits&operatorOnly == 0 && e.By != e.User() && d.Moderates(e.By) {
 		e.ByName = d.stage[e.By].Name
 	}
@@ -76,6 +77,9 @@ func (d *draft) admit(cmd Command) error {
 		return err
 	}
 	_, creating := cmd.(Create)
+	if !creating && (!d.forShow(d.actor) || !Manageable(cmd)) { // a member speaks and consents like any other user
+		d.actor.Show = ""
+	}
 	switch {
 	case creating && d.Seq > 0:
 		return fmt.Errorf("create: the room already exists: %w", ErrConflict)
@@ -99,14 +103,14 @@ func (d *draft) admit(cmd Command) error {
 	if !d.allowed(d.actor, cmd) {
 		return fmt.Errorf("%s as %s: %w", cmd.Name(), d.effective(d.actor), ErrForbidden)
 	}
-	return d.checkStandIn(d.actor, cmd)
+	return cmp.Or(d.checkShow(d.actor, cmd), d.checkStandIn(d.actor, cmd))
 }
 
 // settled commands make sense in a room that is over: most of them are carried out by its end already.
 func settled(cmd Command) bool {
 	switch cmd.(type) {
 	case End, Erase, CompleteOccurrence, FollowLinks, Enter, RetireLinks, SetAdmission, CloseLink, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, MarkRecordingReady, MarkAttendanceReady, WithdrawConsent, AddWithdrawalKey, Speaking,
-		ReportRun, KeepRecording, RemoveQuestion, ClosePoll, RemovePoll, Forget,
+		ReportRun, KeepRecording, RemoveQuestion, ClosePoll, RemovePoll, Forget, MoveToShow,
 		Unpin:
 		return true
 	}

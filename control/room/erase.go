@@ -62,9 +62,9 @@ func (e EventErased) apply(s *State, h Header) {
 		Home: s.Home, Epoch: s.Epoch, Fence: s.Fence, Hitless: s.Hitless, Details: Details{Mode: s.Details.Mode, Policy: s.Details.Policy},
 		Admission: Admission{Unlisted: s.Admission.Unlisted}, given: s.given, epochFloor: s.epochFloor, adopted: s.adopted, removed: bans,
 		Erased:  Erased{At: h.At, Record: e.Note == keepModerationLog},
-		StandIn: s.StandIn,
-		Series:  Series{Seed: s.Series.Seed, Next: s.Series.Next},
-		Setup:   Setup{Attendance: s.Setup.Attendance}, // shows that the room may have attendance rows to delete
+		StandIn: s.StandIn, Show: s.Show,
+		Series: Series{Seed: s.Series.Seed, Next: s.Series.Next},
+		Setup:  Setup{Attendance: s.Setup.Attendance}, // shows that the room may have attendance rows to delete
 	}
 	put(&s.stage, s.Host, Participant{User: host.User, Role: rotunda.Host, Muted: true, SSRC: host.SSRC, Epoch: host.Epoch, Since: host.Since})
 	put(&s.voices, s.Host, voice{ssrc: host.SSRC, epoch: host.Epoch})

@@ -22,6 +22,7 @@ type Header struct {
 	At      time.Time      `json:"at"`
 	By      rotunda.UserID `json:"by,omitempty"`      // empty: a node or a manager
 	ByName  string         `json:"byName,omitempty"`  // the name that By had, if By is a moderator
+	Team    bool           `json:"team,omitempty"`    // By has acted as a member of the team of the room's show
 	Fact    bool           `json:"fact,omitempty"`    // an offline decision; At is when it was made
 	Request string         `json:"request,omitempty"` // the request ID in the logs of the node that appends the event
 }

@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -51,6 +52,9 @@ func (s *State) known(visit func(u rotunda.UserID, since time.Time)) {
 	if !s.Recording.Since.IsZero() {
 		owner, _ := s.RecordingOwner()
 		visit(owner, s.knownSince(owner))
+	}
+	if s.Show != "" {
+		visit(s.Show, s.CreatedAt)
 	}
 	for a := range s.queue.all() {
 		visit(a.User, a.At)
@@ -134,7 +138,7 @@ func (c Forget) decide(d *draft) error {
 	if !earlier(d.knownSince(u)) {
 		return nil
 	}
-	if d.Phase == Scheduled && u == d.Host {
+	if d.Phase == Scheduled && u == cmp.Or(d.Show, d.Host) {
 		if err := (SetRepeat{}).decide(d); err != nil {
 			return err
 		}
@@ -148,7 +152,7 @@ func (c Forget) decide(d *draft) error {
 	if d.Phase == Live && u == d.Host {
 		d.replaceHost()
 	}
-	if d.Phase != Ended && d.Role(u).OnStage() {
+	if d.Phase != Ended && d.Role(u).OnStage() && u != d.Host { // LeaveShow replaces the host of a show's scheduled room
 		d.emit(EventRole{User: u, Role: rotunda.Listener})
 	}
 	return nil
@@ -203,6 +207,9 @@ func (e EventForgotten) apply(s *State, _ Header) {
 		if r.User == u {
 			s.handoffs.Requests[i].Name = ""
 		}
+	}
+	if s.Show == u {
+		s.ShowName = ""
 	}
 	if s.Recording.Owner == u {
 		s.Recording.OwnerName = ""

@@ -31,6 +31,8 @@ type Create struct {
 	Record      bool           // switch recording on
 	Attendance  bool           // keep attendance
 	OlderNodes  bool           // some nodes lack rotunda.CapabilitySeriesBans
+	Show        rotunda.UserID // the room's owner, if that is a show; the caller checks the team
+	ShowName    string
 
 	inherited *inheritance // set by State.NextOccurrence
 }
@@ -93,6 +95,7 @@ func (c Create) decide(d *draft) error {
 	if err := d.planned(details.StartsAt); err != nil {
 		return err
 	}
+	d.actor.Show = c.Show
 	host, err := c.assignHost(d)
 	if err != nil {
 		return err
@@ -107,6 +110,7 @@ func (c Create) decide(d *draft) error {
 	created := EventCreated{
 		User: host.User, Name: sanitize.Name(host.Name), SSRC: d.ssrc(host.User), Role: rotunda.Host,
 		Node: c.Node, Epoch: 1, Details: &details, Fence: c.Fence, Hitless: c.Hitless, External: external, Origin: c.Origin, Setup: c.setup(),
+		Show: c.Show, ShowName: c.ShowName,
 	}
 	if host.User == d.actor.User {
 		created.Bot = d.actor.Bot
@@ -135,6 +139,7 @@ func at(t *time.Time) time.Time {
 
 func (Start) decide(d *draft) error {
 	if d.Phase == Scheduled {
+		d.takeOver()
 		d.renameHost()
 		d.emit(EventStarted{})
 		d.follow(d.Host) // the host may have connected backstage
@@ -180,6 +185,8 @@ type EventCreated struct {
 	Origin    rotunda.NodeID `json:"origin,omitempty"`
 	Admission Admission      `json:"admission,omitzero"`
 	Setup     Setup          `json:"setup,omitzero"`
+	Show      rotunda.UserID `json:"show,omitempty"`
+	ShowName  string         `json:"showName,omitempty"`
 }
 
 func (e EventCreated) apply(s *State, h Header) {
@@ -197,8 +204,9 @@ func (e EventCreated) apply(s *State, h Header) {
 	s.Fence, s.Hitless = e.Fence, e.Hitless
 	s.External, s.Origin = e.External, e.Origin
 	s.Admission, s.Setup = e.Admission, e.Setup
+	s.Show, s.ShowName = e.Show, e.ShowName
 	if e.Setup.Attendance {
-		s.Attendance.Owner = e.User
+		s.Attendance.Owner = cmp.Or(e.Show, e.User)
 	}
 	s.RulesVersion = 1
 	s.enter(h, e.seat, e.identity, rotunda.Host)
@@ -206,9 +214,20 @@ func (e EventCreated) apply(s *State, h Header) {
 }
 
 // EventStarted takes a scheduled room live.
-type EventStarted struct{}
+type EventStarted struct {
+	Owner rotunda.UserID `json:"owner,omitempty"` // of the recording, if the room has got another host since it was switched on
+}
 
-func (EventStarted) apply(s *State, h Header) {
+func (e *EventStarted) prepare(d *draft) {
+	if d.Show == "" && d.Recording.On && d.Recording.Owner != d.Owner() {
+		e.Owner = d.Owner()
+	}
+}
+
+func (e EventStarted) apply(s *State, h Header) {
+	if r := &s.Recording; e.Owner != "" {
+		r.Owner, r.OwnerName, r.PublishedBy = e.Owner, s.stage[e.Owner].Name, ""
+	}
 	if s.Phase == Scheduled && s.Recording.On {
 		s.Recording.Title = s.Details.Title
 	}

@@ -48,7 +48,7 @@ type lookalikes struct {
 
 // lookalikes indexes the moderators' names. The owner outranks a stand-in, who may be the impostor.
 func (s *State) lookalikes() lookalikes {
-	l := lookalikes{owner: s.Owner(), ranks: map[string]int{}}
+	l := lookalikes{owner: s.AppointedHost(), ranks: map[string]int{}}
 	add := func(name Skeletons, rank int) {
 		for key := range name.each {
 			l.ranks[key] = max(l.ranks[key], rank)

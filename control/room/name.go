@@ -13,9 +13,12 @@ func (s *State) NameOf(u rotunda.UserID) string {
 	return cmp.Or(s.stage[u].Name, request.Name, s.removed.of(u).Name)
 }
 
-// UpdateNames replaces the names of the host and the co-hosts that NextOccurrence has taken from the previous occurrence.
-func (c Create) UpdateNames(host *Actor, current func(u rotunda.UserID, known string) (string, error)) (err error) {
+// UpdateNames replaces the names of the show, the host and the co-hosts that NextOccurrence has taken from the previous occurrence.
+func (c *Create) UpdateNames(host *Actor, current func(u rotunda.UserID, known string) (string, error)) (err error) {
 	host.Name, err = current(host.User, host.Name)
+	if c.Show != "" && err == nil {
+		c.ShowName, err = current(c.Show, c.ShowName)
+	}
 	for i := 0; i < len(c.inherited.cohosts) && err == nil; i++ {
 		cohost := &c.inherited.cohosts[i]
 		cohost.Name, err = current(cohost.User, cohost.Name)

@@ -6,11 +6,28 @@ import (
 	"rotunda"
 )
 
-// RecordingOwner returns the user who was host when the recording first started, and their name at that time. If nothing was
-// recorded, or the room was compacted by a version that did not store the owner, it returns the room's owner.
+// Owner returns the profile that the room belongs to: its show, or else its appointed host. A show also owns the room's series and recording.
+// A person who passes on the role of host keeps theirs.
+func (s *State) Owner() rotunda.UserID { return cmp.Or(s.Show, s.AppointedHost()) }
+
+// ActsFor reports whether the actor has the rights of an owner, who is a person or a show. A token that is limited to a role below host
+// does not grant them.
+func (a Actor) ActsFor(owner rotunda.UserID) bool {
+	return owner != "" && (a.User == owner || a.Show == owner) && (a.Role == rotunda.NoRole || a.Role == rotunda.Host)
+}
+
+func (s *State) namedOwner() (rotunda.UserID, string) {
+	if s.Show != "" {
+		return s.Show, s.ShowName
+	}
+	return s.Owner(), s.called(s.Owner(), "")
+}
+
+// RecordingOwner returns the room's show, or else the user who was host when the recording first started, and their name at that time. If
+// nothing was recorded yet, or the room was compacted by a version that did not store the owner, it returns the room's owner.
 func (s *State) RecordingOwner() (rotunda.UserID, string) {
-	if s.Recording.Owner == "" {
-		return s.Owner(), s.called(s.Owner(), "")
+	if s.Show != "" || s.Recording.Owner == "" || s.Phase == Scheduled {
+		return s.namedOwner()
 	}
 	return s.Recording.Owner, s.Recording.OwnerName
 }
@@ -18,9 +35,12 @@ func (s *State) RecordingOwner() (rotunda.UserID, string) {
 // ShowOrHost returns the profile whose page lists the room, and whose followers are notified of it.
 func (v Summary) ShowOrHost() rotunda.UserID { return cmp.Or(v.Show, v.Host) }
 
-// Credited returns the user under whose name lists and link previews show the room. That is the owner of its replay if other users can
-// play it, and otherwise its host.
+// Credited returns the user under whose name lists and link previews show the room. That is its show, or the owner of its replay if
+// other users can play it, and otherwise its host.
 func (v Summary) Credited() (rotunda.UserID, string) {
+	if v.Show != "" {
+		return v.Show, v.ShowName
+	}
 	if v.RecordingOwner == "" || v.RecordingPrivate {
 		return v.Host, v.HostName
 	}
@@ -32,15 +52,14 @@ func (s *State) Responsible() (rotunda.UserID, string) {
 	if s.Phase == Ended {
 		return s.RecordingOwner()
 	}
-	return s.Owner(), s.called(s.Owner(), "")
+	return s.namedOwner()
 }
 
 // OwnsRecording reports whether the actor may edit, publish and delete the recording, and play it while it is private.
-// The user's current role in the room does not matter, but a token that is limited to a role below host does not grant
-// this right.
+// The user's current role in the room does not matter.
 func (s *State) OwnsRecording(a Actor) bool {
 	owner, _ := s.RecordingOwner()
-	return a.User == owner && (a.Role == rotunda.NoRole || a.Role == rotunda.Host)
+	return a.ActsFor(owner)
 }
 
 // Publisher returns the user whose podcast feed lists the recording, or "" if the recording is not public.
@@ -49,7 +68,7 @@ func (s *State) Publisher() rotunda.UserID {
 		return ""
 	}
 	owner, _ := s.RecordingOwner()
-	return cmp.Or(s.Recording.PublishedBy, owner)
+	return cmp.Or(s.Show, s.Recording.PublishedBy, owner)
 }
 
 // withholdRecording makes a recording private just before its room ends, unless its owner has published it or the link is

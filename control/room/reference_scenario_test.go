@@ -52,6 +52,7 @@ var exampleScenarios = [][]any{
 		"ada create Tides", "bob request", "ada approve bob", step{"ada", Exempt{"bob", true}}, step{"ada", Exempt{"bob", false}},
 		step{"ada", StartRaid{}}, step{"ada", Unsilence{"bob"}}, step{"ada", EndRaid{}},
 	},
+	{"ada create Tides", "ada end", step{"ada", MoveToShow{Show: "show_k3v7q7m2x4abk3v7q7m2x4abcd", ShowName: "Tide Tables"}}},
 	{"ada create Tides", step{"ada", AddLanguage{"es"}}, step{"ada", AssignInterpreter{"bob", "es"}}, step{"ada", RemoveLanguage{"es"}}},
 }
 

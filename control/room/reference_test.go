@@ -35,7 +35,7 @@ var afterTheEnd = []EventType{
 	"spoke", "recording_ready", "recording_measured", "attendance_ready", "series_changed", "recording_kept",
 	"recording_edited", "recording_refused", "recording_key_added", "recording_deleted",
 	"poll_closed", "poll_removed", "question_removed", "admission_changed", "link_closed", "reported", "unbanned", "settled",
-	"unpinned", "forgotten", "erased",
+	"unpinned", "forgotten", "erased", "show_changed",
 }
 
 const referenceAfterTheEnd = "\n## Events after the end\n\n" +
@@ -62,6 +62,7 @@ var eventDocs = []struct {
 		{"locked", "The room was locked. New users cannot join, but those already in it can reconnect."},
 		{"unlocked", "The room was unlocked."},
 		{"series_changed", "The schedule of a recurring room was set or stopped, its choice to record changed, or its next occurrence was created."},
+		{"show_changed", "The room was moved to a show, that show was renamed, or a user who has left its team lost their rights in the room."},
 		{"attendance_ready", "The attendance report of an ended room can be read at `GET /v1/rooms/{room}/attendance`."},
 		{"admission_changed", "The rules for who may enter the room changed. `reason` is `ban` if a ban ended a private room's link, and `series` if the link ended in another occurrence."},
 	}},

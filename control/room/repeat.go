@@ -30,7 +30,7 @@ type Repeat struct {
 	// the night on which the clocks skip that time.
 	LocalTime string         `json:"localTime" doc:"The regular date and time of this occurrence in the time zone. It does not change when only this occurrence is moved." example:"2027-12-24T19:00:00"`
 	Day       int            `json:"day,omitempty" doc:"The day of the month of a monthly series. Shorter months use their last day." example:"31"`
-	Host      rotunda.UserID `json:"host" doc:"The user who owns the series and hosts each new occurrence." example:"g_7h2k9m4p"`
+	Host      rotunda.UserID `json:"host" doc:"The owner of the series: a show, or the user who hosts each new occurrence." example:"g_7h2k9m4p"`
 	Since     time.Time      `json:"since" doc:"When the schedule was set." example:"2026-11-23T12:00:00Z"`
 }
 

@@ -37,6 +37,9 @@ func (c SetRole) decide(d *draft) error {
 		return fmt.Errorf("role: %w: must be host, cohost, speaker or listener", ErrInvalid)
 	}
 	mine, before := d.effective(d.actor).Rank(), d.Role(c.User)
+	if d.forShow(d.actor) && c.User == d.actor.User && (c.Role.Rank() > before.Rank() || c.Role == rotunda.Host && d.standsIn(c.User)) {
+		return d.takeSeat(c.Role)
+	}
 	if c.User == d.actor.User {
 		mine = before.Rank() // downwards from where one is, whatever the token says
 	}
@@ -103,6 +106,12 @@ func (d *draft) claim() error {
 	case d.Spent(u, role):
 		return fmt.Errorf("the token's role grant was already used or revoked: %w", ErrForbidden)
 	}
+	return d.takeSeat(role)
+}
+
+// takeSeat gives the actor a role on stage that they are entitled to.
+func (d *draft) takeSeat(role rotunda.Role) error {
+	u := d.actor.User
 	if !d.Role(u).OnStage() {
 		if err := d.place(); err != nil {
 			return err
@@ -147,10 +156,10 @@ func (e *EventRole) prepare(d *draft) {
 }
 
 func (e EventRole) apply(s *State, h Header) {
-	byOwner := h.By == "" || h.By == s.Series.Repeat.Host // only the owner and managers appoint co-hosts for a series
+	byOwner := h.By == "" || s.ownsSeries(h.By) // only the owner and managers appoint co-hosts for a series
 	s.trackCohosts(e.User, e.Role, e.Role == rotunda.Cohost && byOwner && !e.Confined)
 	if e.Role == rotunda.Host {
-		s.trackStandIn(e.User, !s.standsIn(h.By))
+		s.trackStandIn(e.User, !s.standsIn(h.By) || h.Team)
 	}
 	before := s.Role(e.User)
 	switch {
@@ -163,7 +172,7 @@ func (e EventRole) apply(s *State, h Header) {
 	s.setRole(h, e.seat, identity{Bot: e.Bot}, e.roleChange)
 }
 
-// EventClaimed gives a user the role that their token grants, and uses up the grant.
+// EventClaimed gives a user the role that their token grants, or that they take as a member of the show's team. It uses up the grant.
 type EventClaimed struct {
 	seat
 	identity

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"rotunda"
@@ -76,7 +77,7 @@ func (CompleteOccurrence) subject(*State, Actor) rotunda.UserID { return "" }
 func (c SetRepeat) decide(d *draft) error {
 	was := d.Series
 	switch {
-	case was.Active() && !d.actor.System && d.actor.User != was.Repeat.Host:
+	case was.Active() && !d.actor.System && !d.actor.ActsFor(was.Repeat.Host):
 		return errNotSeriesOwner
 	case c.Rule == "":
 		if was.Active() {
@@ -97,7 +98,7 @@ func (c SetRepeat) decide(d *draft) error {
 	if old := was.Repeat; r.Rule == old.Rule && r.TimeZone == old.TimeZone && r.LocalTime == old.LocalTime {
 		return nil
 	}
-	r.Host, r.Since = cmp.Or(d.actor.User, was.Repeat.Host, d.Owner()), d.now // a manager does not change the owner
+	r.Host, r.Since = cmp.Or(d.Show, d.actor.User, was.Repeat.Host, d.Owner()), d.now // a manager does not change the owner
 	d.emit(EventSeries{Series: &Series{Seed: cmp.Or(was.Seed, c.Seed), Repeat: r, Burst: was.Burst}})
 	return nil
 }
@@ -125,6 +126,14 @@ func (s *State) AwaitsNext() bool { return s.Phase == Ended && s.Series.Active()
 // it has exceeded BurstMax. gone reports whether a user who has been a co-host since the given time has been banned
 // outside this room, or has deleted their profile; nil means that no user has.
 func (s *State) NextOccurrence(now time.Time, gone func(u rotunda.UserID, since time.Time) bool) (host Actor, cmd Create, ok bool, err error) {
+	if s.Show != "" {
+		return s.NextOccurrenceOf(s.AppointedHost(), now, gone)
+	}
+	return s.NextOccurrenceOf(s.Series.Repeat.Host, now, gone)
+}
+
+// NextOccurrenceOf is like NextOccurrence, with the given user as the host.
+func (s *State) NextOccurrenceOf(u rotunda.UserID, now time.Time, gone func(rotunda.UserID, time.Time) bool) (host Actor, cmd Create, ok bool, err error) {
 	series := Series{Seed: s.Series.Seed, Burst: max(0, s.Series.Burst+1-int(s.EndedAt.Sub(s.CreatedAt)/burstRefill))}
 	if s.Cancelled() && !s.EndedAt.Before(s.missedAt()) {
 		series.Missed = s.Series.Missed + 1
@@ -140,16 +149,16 @@ func (s *State) NextOccurrence(now time.Time, gone func(u rotunda.UserID, since 
 	own := s.ownerSettings()
 	in := &inheritance{
 		series: series, setup: s.Setup, policy: own.Details.Policy, admission: inheritable(own.Admission),
-		captions: own.Captions, interpretation: own.Interpretation, bans: s.seriesBans(),
+		captions: own.Captions, interpretation: own.Interpretation, bans: slices.DeleteFunc(s.seriesBans(), func(b SeriesBan) bool { return b.User == u }),
 	}
-	in.cohosts = s.inheritedCohosts(in.policy, gone)
+	in.cohosts, in.team = s.inheritedCohosts(u, in.policy, gone), s.remainingTeam(gone)
 	in.inheritCaptionURL(s)
 	in.inheritLink(s)
 	in.entrants = s.entrantsOf(append(in.admission.links(), in.cohostLink))
 
 	cmd = Create{StartsAt: &start, Admission: SetAdmission{Visibility: new(s.Visibility())}, inherited: in}
-	cmd.inherit(own.Details, s.Setup, s.fixedPart)
-	host = Actor{User: series.Repeat.Host, Name: s.called(series.Repeat.Host, "")}
+	cmd.inherit(own.Details, s.Setup, s.fixedPart, s.showPart)
+	host = Actor{User: u, Name: s.called(u, "")}
 	return host, cmd, true, nil
 }
 

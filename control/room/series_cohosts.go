@@ -22,12 +22,12 @@ func (s *State) trackCohosts(u rotunda.UserID, role rotunda.Role, appointed bool
 	}
 }
 
-// inheritedCohosts returns the events that appoint the co-hosts of the next occurrence, which has the given policy.
-func (s *State) inheritedCohosts(p Policy, gone func(rotunda.UserID, time.Time) bool) (appointments []EventRole) {
+// inheritedCohosts returns the events that appoint the co-hosts of the next occurrence, which has the given host and policy.
+func (s *State) inheritedCohosts(host rotunda.UserID, p Policy, gone func(rotunda.UserID, time.Time) bool) (appointments []EventRole) {
 	for _, c := range append([]Participant{s.stage[s.Host]}, s.line()...) {
 		switch {
 		case len(appointments) >= min(InheritedCohostsMax, p.CohostsMax, p.SpeakersMax-1):
-		case c.User == s.Series.Repeat.Host, !s.Moderates(c.User), slices.Contains(s.Series.Temporary, c.User):
+		case c.User == host, !s.Moderates(c.User), slices.Contains(s.Series.Temporary, c.User):
 		case gone == nil || !gone(c.User, c.Since):
 			appointments = append(appointments, EventRole{User: c.User, Name: c.Name, Role: rotunda.Cohost, Bot: s.IsBot(c.User)})
 		}
@@ -35,7 +35,7 @@ func (s *State) inheritedCohosts(p Policy, gone func(rotunda.UserID, time.Time) 
 	return appointments
 }
 
-// inheritLink sets the next occurrence's invitation link. The link continues if its creator is a host or co-host there.
+// inheritLink sets the next occurrence's invitation link. The link continues if its creator is a host or co-host there, or on the show's team.
 // A link that was replaced or revoked never returns, with one exception: the owner regains their role in the next
 // occurrence, and with it a link that ended with that role. A retired link stays so, unless the ban ends with this room.
 func (in *inheritance) inheritLink(s *State) {
@@ -56,7 +56,7 @@ func (in *inheritance) inheritLink(s *State) {
 		in.admission.Link = link
 	default:
 		in.admission.Link = ""
-		if in.hasCohost(issuer) {
+		if in.mayIssue(issuer) {
 			in.cohostLink, in.linkIssuer = link, issuer
 		}
 	}
@@ -71,6 +71,6 @@ func (in *inheritance) appointCohosts(d *draft) {
 	if in.cohostLink != "" {
 		next := d.Admission
 		next.Link = in.cohostLink
-		d.emitAs(in.linkIssuer, EventAdmission{Admission: next})
+		in.emitAs(d, in.linkIssuer, EventAdmission{Admission: next})
 	}
 }

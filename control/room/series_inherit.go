@@ -59,15 +59,16 @@ type inheritance struct {
 	entrants       Entrants
 	bans           []SeriesBan
 	cohosts        []EventRole
+	team           map[rotunda.UserID]bool // see showPart
 
 	cohostLink    string // hash of an invitation link that the co-host linkIssuer created; admission then has no link
 	linkIssuer    rotunda.UserID
 	captionIssuer rotunda.UserID // of the caption URL
 }
 
-// hasCohost reports whether u is a co-host of the next occurrence.
-func (in *inheritance) hasCohost(u rotunda.UserID) bool {
-	return slices.ContainsFunc(in.cohosts, func(e EventRole) bool { return e.User == u })
+// mayIssue reports whether u is a co-host of the next occurrence, or on the team of its show.
+func (in *inheritance) mayIssue(u rotunda.UserID) bool {
+	return in.team[u] || slices.ContainsFunc(in.cohosts, func(e EventRole) bool { return e.User == u })
 }
 
 // inheritCaptionURL sets the next occurrence's caption URL, by the same rule as for the invitation link.
@@ -76,7 +77,7 @@ func (in *inheritance) inheritCaptionURL(s *State) {
 	switch last := s.issues[CaptionURL]; {
 	case last.By == owner && !last.Revoked.IsZero(): // the owner's settings still have the key
 		in.captionIssuer = owner
-	case issuer == "" || issuer == owner || in.hasCohost(issuer):
+	case issuer == "" || issuer == owner || in.mayIssue(issuer):
 		in.captions.KeyHash, in.captionIssuer = s.Captions.KeyHash, issuer
 	default:
 		in.captions.KeyHash = ""
@@ -100,16 +101,19 @@ func (c Create) joinSeries(d *draft) error {
 	}
 	in.appointCohosts(d)
 	if in.captions.KeyHash != "" {
-		d.emitAs(in.captionIssuer, EventCaptions{Captions: in.captions})
+		in.emitAs(d, in.captionIssuer, EventCaptions{Captions: in.captions})
 	}
 	d.copyBans(in.bans, c.OlderNodes)
 	return nil
 }
 
 // emitAs adds an event that issues a credential in the name of its issuer, so that the credential still ends with their role.
-func (d *draft) emitAs[B Body](issuer rotunda.UserID, body B) {
+func (in *inheritance) emitAs[B Body](d *draft, issuer rotunda.UserID, body B) {
 	actor := d.actor
 	d.actor = Actor{User: issuer, System: issuer == ""}
+	if in.team[issuer] {
+		d.actor.Show = d.Show
+	}
 	d.emit(body)
 	d.actor = actor
 }

@@ -41,7 +41,7 @@ func (s *State) trackOwnerSettings(by rotunda.UserID, confined bool, merge func(
 	}
 	own := s.ownerSettings()
 	switch {
-	case by != "" && by != s.Series.Repeat.Host, confined: // keep the settings from before the change
+	case by != "" && !s.ownsSeries(by), confined: // keep the settings from before the change
 	case s.Series.Owner == nil:
 		return
 	default:

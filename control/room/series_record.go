@@ -18,7 +18,7 @@ func (c RecordSeries) decide(d *draft) error {
 	switch {
 	case !d.Series.Active():
 		return fmt.Errorf("the room is not recurring: %w", ErrConflict)
-	case !d.actor.Manager && d.actor.User != d.Series.Repeat.Host:
+	case !d.actor.Manager && !d.actor.ActsFor(d.Series.Repeat.Host):
 		return errNotSeriesOwner
 	case c.On != d.Setup.Record:
 		d.emit(EventSeries{RecordSeries: &c.On})

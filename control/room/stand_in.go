@@ -15,8 +15,8 @@ type StandIn struct {
 	Role rotunda.Role   `json:"role" enum:"speaker,cohost" doc:"The host's earlier role, to which they return." example:"speaker"`
 }
 
-// Owner returns the last user who was deliberately made the host.
-func (s *State) Owner() rotunda.UserID { return cmp.Or(s.StandIn.For, s.Host) }
+// AppointedHost returns the last user who was deliberately made the host.
+func (s *State) AppointedHost() rotunda.UserID { return cmp.Or(s.StandIn.For, s.Host) }
 
 // standsIn reports whether u is the host in place of the owner.
 func (s *State) standsIn(u rotunda.UserID) bool { return s.StandIn.For != "" && u == s.Host }
@@ -24,12 +24,12 @@ func (s *State) standsIn(u rotunda.UserID) bool { return s.StandIn.For != "" && 
 // awaitsOwner reports whether u owns the room beside a stand-in, and has not been removed by an operator or the back end.
 func (s *State) awaitsOwner(u rotunda.UserID) bool {
 	r, removed := s.Removed(u)
-	return u != "" && u == s.StandIn.For && (!removed || r.By != "" && !r.Ban || s.Role(u).OnStage())
+	return u != "" && u != s.Show && u == s.StandIn.For && (!removed || r.By != "" && !r.Ban || s.Role(u).OnStage())
 }
 
 // Temporary reports whether u moderates only as a stand-in, so that their bans, polls and questions end with the room.
 func (s *State) Temporary(u rotunda.UserID) bool {
-	return s.standsIn(u) && s.StandIn.Role != rotunda.Cohost
+	return s.standsIn(u) && s.StandIn.Role != rotunda.Cohost && !s.team[u]
 }
 
 // CheckCaptioner returns an error if u has the right to post captions only as a stand-in, and the lines would enter a transcript.
@@ -43,12 +43,12 @@ func (s *State) CheckCaptioner(u rotunda.UserID) error {
 // trackStandIn updates StandIn before u becomes the host. owns is set if that also makes u the owner.
 func (s *State) trackStandIn(u rotunda.UserID, owns bool) {
 	switch {
-	case owns || u == s.Owner():
+	case owns || u == s.AppointedHost():
 		s.StandIn = StandIn{}
 	case s.Role(u) == rotunda.Cohost:
-		s.StandIn = StandIn{s.Owner(), rotunda.Cohost}
+		s.StandIn = StandIn{s.AppointedHost(), rotunda.Cohost}
 	default:
-		s.StandIn = StandIn{s.Owner(), rotunda.Speaker}
+		s.StandIn = StandIn{s.AppointedHost(), rotunda.Speaker}
 	}
 }
 
@@ -65,7 +65,7 @@ func (s *State) reclaims(a Actor, cmd Command) bool {
 // checkStandIn refuses a user's command that would harm an owner who is not the host, or that a stand-in may not give.
 func (s *State) checkStandIn(a Actor, cmd Command) error {
 	switch {
-	case a.System || s.StandIn.For == "" || a.User == s.StandIn.For:
+	case a.System || s.StandIn.For == "" || a.User == s.StandIn.For || s.forShow(a):
 	case s.demotes(cmd) == s.StandIn.For:
 		return fmt.Errorf("%s: the user owns this room: %w", cmd.Name(), ErrForbidden)
 	case a.User == s.Host && s.lastingRole(cmd).Rank() > s.StandIn.Role.Rank():

@@ -25,10 +25,8 @@ type State struct {
 	Setup       Setup
 	Series      Series `series:"partly"`
 
-	Show     rotunda.UserID `series:"-"` // the show that owns the room; empty if a person does
-	ShowName string         `series:"-"`
-
 	fixedPart
+	showPart
 	detailsPart
 	hostPart  `series:"-"`
 	stagePart `series:"partly"`

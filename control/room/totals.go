@@ -71,7 +71,7 @@ func (s *State) viewTotals() *ViewTotals {
 
 // viewWaits returns nil unless the room has ended, a listener has waited, and u may see it.
 func (s *State) viewWaits(u rotunda.UserID) *Waits {
-	if w := s.totals.Waits; s.Phase == Ended && w.Waited > 0 && (u == s.Owner() || u == ManagerReader || s.Moderates(u)) {
+	if w := s.totals.Waits; s.Phase == Ended && w.Waited > 0 && (u == s.AppointedHost() || u == ManagerReader || s.Moderates(u)) {
 		return &w
 	}
 	return nil

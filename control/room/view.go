@@ -96,6 +96,9 @@ type View struct {
 
 	Origin rotunda.NodeID `json:"origin,omitempty" doc:"The node whose URL links to the room have. See origins in getDoor." example:"eu-west-1"`
 
+	Show     rotunda.UserID `json:"show,omitempty" doc:"The show that owns the room, if there is one." example:"show_k3v7q7m2x4abk3v7q7m2x4abcd"`
+	ShowName string         `json:"showName,omitempty" doc:"The name of that show." example:"Tide Tables"`
+
 	OperatorEnd OperatorEnd `json:"operatorEnd,omitzero" required:"false" doc:"Set if an operator has ended the room. Only its host and co-hosts see this."`
 
 	SeriesRecorded bool `json:"seriesRecorded,omitempty" doc:"Whether later occurrences are created with recording on." example:"true"`
@@ -162,7 +165,7 @@ type ViewRecording struct {
 	Ready     bool             `json:"ready,omitempty" doc:"Whether the event recording_ready has occurred." example:"true"`
 	Agreed    []rotunda.UserID `json:"agreed" nullable:"false" doc:"The users who consented to be recorded. No one else is recorded." example:"[\"g_7h2k9m4p\"]"`
 
-	Owner     rotunda.UserID `json:"owner" doc:"The user who was host when recording first started. Only they and the room's back end can edit, publish and delete the recording." example:"g_7h2k9m4p"`
+	Owner     rotunda.UserID `json:"owner" doc:"The room's show, or else its host when recording first started. Only the owner and the room's back end can edit, publish and delete the recording." example:"g_7h2k9m4p"`
 	OwnerName string         `json:"ownerName,omitempty" doc:"The owner's name at that time." example:"Ada"`
 }
 
@@ -279,12 +282,13 @@ func (s *State) ViewAs(r Reader) View {
 // viewMore adds what only some rooms have, and what u may know.
 func (s *State) viewMore(v *View, u rotunda.UserID) {
 	v.ErasedAt, v.StandIn, v.Origin = unlessZero(s.Erased.At), s.StandIn, s.Origin
-	if u == s.Owner() || u == ManagerReader || s.Moderates(u) {
+	v.Show, v.ShowName = s.Show, s.ShowName
+	if u == s.AppointedHost() || u == ManagerReader || s.Moderates(u) {
 		v.OperatorEnd = s.OperatorEnd
 	}
 	v.Cancelled, v.Repeat, v.Series = s.Cancelled(), s.Series.Repeat, s.Series.ID()
 	v.SeriesRecorded, v.Waits = s.Series.Active() && s.Setup.Record, s.viewWaits(u)
-	if s.Phase == Ended && (u == s.Owner() || u == ManagerReader) {
+	if s.Phase == Ended && (u == s.AppointedHost() || u == ManagerReader) {
 		v.Audience, v.Totals = slices.Clone(s.audience), s.viewTotals()
 	}
 	if r := s.Recording; !r.Since.IsZero() {

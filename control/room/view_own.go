@@ -23,7 +23,7 @@ type ViewOwn struct {
 // It is u for the owner and the moderators of an ended room.
 func (s *State) SeesAs(u rotunda.UserID) rotunda.UserID {
 	switch moderates := s.Moderates(u); {
-	case s.Phase == Ended && (moderates || u == s.Owner()):
+	case s.Phase == Ended && (moderates || u == s.AppointedHost()):
 		return u
 	case moderates:
 		return ManagerReader

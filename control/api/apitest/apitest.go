@@ -81,7 +81,7 @@ func Manager(t testing.TB, room string) string {
 func Start(t testing.TB, cfg control.Config, log eventlog.Log) (*control.Control, *people.Store) {
 	t.Helper()
 	store := people.New(people.Config{Log: log})
-	cfg.CurrentName, cfg.Deletions = store.CurrentName, store
+	cfg.CurrentName, cfg.Deletions, cfg.Teams = store.CurrentName, store, store
 	c := control.New(cfg)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running errgroup.Group

@@ -187,7 +187,7 @@ func (a *routes) createGuest(ctx context.Context, in *guestCall) (*guestAnswer, 
 		if err != nil {
 			return nil, err
 		}
-		if err := a.showPicture(ctx, token.Claims{User: user}, in.Body.Avatar); err != nil {
+		if err := a.setPicture(ctx, user, user, in.Body.Avatar); err != nil {
 			return nil, err
 		}
 	}

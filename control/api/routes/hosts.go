@@ -32,6 +32,7 @@ type (
 	}
 	hostBody struct {
 		Person
+		Show     bool         `json:"show,omitempty" example:"true" doc:"Whether this is the page of a show."`
 		Live     []listedRoom `json:"live" nullable:"false" doc:"The live rooms, newest first."`
 		Upcoming []listedRoom `json:"upcoming" nullable:"false" doc:"The scheduled rooms, soonest first."`
 		Replays  []listedRoom `json:"replays" nullable:"false" doc:"The rooms whose recordings the user has published, newest first."`
@@ -62,7 +63,7 @@ func (a *routes) registerHosts() {
 	api.RegisterStream(a, api.Operation{
 		ID: "getHostCalendar", IgnoresUnknownQuery: true, Method: http.MethodGet, Path: "/v1/hosts/{user}/calendar.ics", Tag: tag, Summary: "Get a host's calendar",
 		About: "Returns the host's scheduled public rooms as an iCalendar feed (RFC 5545). The calendar of a user without public " +
-			"rooms is empty, so that subscriptions survive a pause.",
+			"rooms is empty, so that subscriptions survive a pause. After a move to a show, the response is a 301 redirect.",
 		Errors:    []int{http.StatusNotModified},
 		Responses: map[int]api.Content{http.StatusOK: {Description: "The calendar.", Types: []string{"text/calendar"}, NoSchema: true}},
 		Edge:      api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
@@ -70,9 +71,10 @@ func (a *routes) registerHosts() {
 }
 
 // FindHost returns the host that the last segment of a link names. The result ok is false if that user has no public rooms,
-// has been deleted, or is banned from the mesh. Punctuation after the ID is ignored, unless it is part of a host's ID.
+// has been deleted, or is banned from the mesh. A show needs no rooms, and also stands for a user whose page has become it.
+// Punctuation after the ID is ignored, unless it is part of a host's ID.
 func FindHost(ctx context.Context, r *api.Router, segment string) (h Host, ok bool) {
-	if lower := strings.ToLower(segment); strings.HasPrefix(lower, token.GuestPrefix) {
+	if lower := strings.ToLower(segment); strings.HasPrefix(lower, token.GuestPrefix) || rotunda.UserID(lower).IsShow() {
 		segment = lower
 	}
 	a := newRoutes(r)
@@ -88,8 +90,12 @@ func (a *routes) findHost(ctx context.Context, user rotunda.UserID) (h Host, ok 
 	if user.Valid() != nil {
 		return Host{}, false
 	}
+	if show, page := a.cfg.People.MovedTo(user); page {
+		user = show
+	}
+	_, isShow := a.cfg.People.Team(user)
 	index, _ := a.cfg.Control.Directory.RoomsOf(ctx, user, hostRoomsMax) // during an outage, the page shows the newer rooms
-	if h.Rooms, ok = index.Host(a.asOfNow(lobby.Query{}), user); !ok || a.cfg.People.Banned(user) {
+	if h.Rooms, ok = index.Host(a.asOfNow(lobby.Query{}), user); !ok && !isShow || user.IsShow() != isShow || a.cfg.People.Banned(user) {
 		return Host{}, false
 	}
 	p, hasProfile := a.ProfileOf(ctx, user)
@@ -130,6 +136,9 @@ func (a *routes) getHost(ctx context.Context, in *hostCall) (*api.BodyOf[hostBod
 			if out[i].Host == h.Person.User {
 				out[i].HostName = h.Person.Name
 			}
+			if out[i].Show == h.Person.User {
+				out[i].ShowName = h.Person.Name
+			}
 			if out[i].RecordingOwner == h.Person.User {
 				out[i].RecordingOwnerName = h.Person.Name
 			}
@@ -137,7 +146,7 @@ func (a *routes) getHost(ctx context.Context, in *hostCall) (*api.BodyOf[hostBod
 		return out
 	}
 	body := hostBody{
-		Person: h.Person, Live: list(h.Rooms.Live), Upcoming: list(h.Rooms.Upcoming), Replays: list(h.Rooms.Replays),
+		Person: h.Person, Show: h.Person.User.IsShow(), Live: list(h.Rooms.Live), Upcoming: list(h.Rooms.Upcoming), Replays: list(h.Rooms.Replays),
 		Calendar: "/v1/hosts/" + user + "/calendar.ics",
 	}
 	if a.cfg.Guests && a.Offers().Recording != nil {
@@ -150,6 +159,13 @@ func (a *routes) getHost(ctx context.Context, in *hostCall) (*api.BodyOf[hostBod
 }
 
 func (a *routes) getHostCalendar(ctx context.Context, in *hostCalendarCall) (api.Stream, error) {
+	if show, _ := a.cfg.People.MovedTo(rotunda.UserID(in.User)); show != "" {
+		return func(w http.ResponseWriter, r *http.Request) error {
+			w.Header().Set("Cache-Control", "public, max-age=60") // the user can end the redirect
+			http.Redirect(w, r, "/v1/hosts/"+string(show)+"/calendar.ics", http.StatusMovedPermanently)
+			return nil
+		}, nil
+	}
 	h, _ := FindHost(ctx, a.Router, in.User)
 	now := a.cfg.Now()
 	tag := calendarTag(a.Links(), h, now)

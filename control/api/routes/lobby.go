@@ -147,7 +147,7 @@ func (a *routes) lobbyQuery(ctx context.Context, in *listCall) (lobby.Query, err
 	}
 	q := a.asOfNow(lobby.NewQuery(tag, in.Search, in.External).Where(f))
 	if c, _ := api.OptionalClaims(ctx); c.User != "" {
-		return q.For(lobby.Caller{User: c.User, Room: c.Room, Operator: c.Operator, Backend: c.AssignHost}), nil
+		return q.For(lobby.Caller{User: c.User, Room: c.Room, Operator: c.Operator, Backend: c.AssignHost, Shows: a.cfg.People.ShowsOf(c.User)}), nil
 	}
 	if presented, placeholder, err := api.IgnoredToken(ctx); in.Mine || placeholder || in.External != "" && presented {
 		return lobby.Query{}, err

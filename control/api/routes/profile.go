@@ -36,7 +36,10 @@ type (
 		Person
 		Hidden  bool      `json:"hidden" example:"false" doc:"Whether the user is hidden from rosters while listening. Users on stage are always visible."`
 		Expires time.Time `json:"expires" example:"2026-11-24T00:00:00Z" doc:"When the token expires."`
-
+		PodcastSettings
+	}
+	// PodcastSettings is the part of a profile that only its podcast feed shows.
+	PodcastSettings struct {
 		PodcastEmail    string `json:"podcastEmail,omitempty" example:"ada@example.org" doc:"The address in the user's podcast feed, if they have set one."`
 		PodcastCategory string `json:"podcastCategory" example:"Society & Culture" doc:"The category of the user's podcast feed."`
 		PodcastExplicit bool   `json:"podcastExplicit" example:"false" doc:"Whether the feed is marked as explicit."`
@@ -138,6 +141,10 @@ func personOf(u rotunda.UserID, p people.Profile) Person {
 	return Person{User: u, Name: p.Name, Bio: p.Bio, Avatar: avatar.Path(p.Avatar)}
 }
 
+func podcastOf(p people.Profile) PodcastSettings {
+	return PodcastSettings{PodcastEmail: p.PodcastEmail, PodcastCategory: p.Category(), PodcastExplicit: p.PodcastExplicit}
+}
+
 func (a *routes) listPeople(ctx context.Context, in *peopleCall) (*api.BodyOf[peopleBody], error) {
 	var users []rotunda.UserID
 	for _, u := range in.Users[:min(len(in.Users), idsMax)] {
@@ -157,21 +164,22 @@ func (a *routes) listPeople(ctx context.Context, in *peopleCall) (*api.BodyOf[pe
 
 func (a *routes) me(c token.Claims) *api.BodyOf[meBody] {
 	p, _ := a.cfg.People.Profile(c.User)
-	out := &api.BodyOf[meBody]{Body: meBody{Person: personOf(c.User, p), Hidden: p.Hidden, Expires: c.Expires, PodcastEmail: p.PodcastEmail}}
+	out := &api.BodyOf[meBody]{Body: meBody{Person: personOf(c.User, p), Hidden: p.Hidden, Expires: c.Expires, PodcastSettings: podcastOf(p)}}
 	out.Body.Name = cmp.Or(out.Body.Name, c.Name)
-	out.Body.PodcastCategory, out.Body.PodcastExplicit = p.Category(), p.PodcastExplicit
 	return out
 }
 
+func (b profileBody) apply(p *people.Profile) {
+	assign(&p.Name, b.Name)
+	assign(&p.Bio, b.Bio)
+	assign(&p.Hidden, b.Hidden)
+	assign(&p.PodcastEmail, b.PodcastEmail)
+	assign(&p.PodcastCategory, b.PodcastCategory)
+	assign(&p.PodcastExplicit, b.PodcastExplicit)
+}
+
 func (a *routes) patchProfile(ctx context.Context, in *api.BodyOf[profileBody]) (*api.BodyOf[meBody], error) {
-	me, err := a.editProfile(ctx, func(p *people.Profile) {
-		assign(&p.Name, in.Body.Name)
-		assign(&p.Bio, in.Body.Bio)
-		assign(&p.Hidden, in.Body.Hidden)
-		assign(&p.PodcastEmail, in.Body.PodcastEmail)
-		assign(&p.PodcastCategory, in.Body.PodcastCategory)
-		assign(&p.PodcastExplicit, in.Body.PodcastExplicit)
-	})
+	me, err := a.editProfile(ctx, in.Body.apply)
 	if err == nil && in.Body.Name != nil {
 		a.renameHost(ctx, me.Body.User, me.Body.Name)
 	}
@@ -208,22 +216,22 @@ func (a *routes) profileEnd(user rotunda.UserID) time.Time {
 
 func (a *routes) setAvatar(ctx context.Context, in *pictureCall) (*api.BodyOf[meBody], error) {
 	c := api.ClaimsOf(ctx)
-	if err := a.showPicture(ctx, c, in.RawBody); err != nil {
+	if err := a.setPicture(ctx, c.User, c.User, in.RawBody); err != nil {
 		return nil, err
 	}
 	return a.me(c), nil
 }
 
-// showPicture makes an upload the person's picture.
-func (a *routes) showPicture(ctx context.Context, c token.Claims, upload []byte) error {
+// setPicture makes an upload of the user by the picture of a profile.
+func (a *routes) setPicture(ctx context.Context, by, profile rotunda.UserID, upload []byte) error {
 	if a.cfg.Pictures == nil {
 		return errPictures
 	}
-	h, err := a.cfg.Pictures.Add(ctx, upload, "user "+string(c.User), "address "+api.AddressOf(ctx))
+	h, err := a.cfg.Pictures.Add(ctx, upload, "user "+string(by), "address "+api.AddressOf(ctx))
 	if err != nil {
 		return err
 	}
-	_, err = a.cfg.People.EditProfile(ctx, c.User, a.profileEnd(c.User), func(p *people.Profile) { p.Avatar, p.Origin = h, a.cfg.Self.ID })
+	_, err = a.cfg.People.EditProfile(ctx, profile, a.profileEnd(profile), func(p *people.Profile) { p.Avatar, p.Origin = h, a.cfg.Self.ID })
 	return err
 }
 

@@ -41,6 +41,7 @@ type (
 		Admission   *AdmissionFields  `json:"admission,omitempty" doc:"Who may enter a private room, besides holders of a token for it."`
 		External    string            `json:"externalId,omitempty" maxLength:"512" example:"lesson-42" doc:"Your own ID for the room, at most 128 characters. It appears in the room, its events and room lists, and you can filter lists by it. Everyone who can see the room can read it."`
 		Host        *assignedHostBody `json:"host,omitempty" doc:"The room's host, if that is not the caller. Requires the scope room:assign-host. The caller does not join the room."`
+		Show        rotunda.UserID    `json:"show,omitempty" maxLength:"64" example:"show_k3v7q7m2x4abk3v7q7m2x4abcd" doc:"The show that owns the room. The caller must be on its team."`
 		Record      bool              `json:"record,omitempty" example:"false" doc:"Switches recording on, in every occurrence of a recurring room. The host owns the recording. This counts as the host's consent only if the host is the caller, and only for the first occurrence."`
 		Attendance  bool              `json:"attendance,omitempty" example:"false" doc:"Keeps track of which signed-in users listen, and for how long. See getAttendance. Cannot be changed later."`
 	}
@@ -168,8 +169,12 @@ func (a *routes) createRoom(ctx context.Context, in *api.BodyOf[createBody]) (*c
 	if err != nil {
 		return nil, err
 	}
-	if !a.cfg.Creator.Allows(c) {
+	if b.Show == "" && !a.cfg.Creator.Allows(c) {
 		return nil, errCreator
+	}
+	showName, err := a.nameForRooms(ctx, b.Show)
+	if err != nil {
+		return nil, err
 	}
 	actor.Avatar = a.AvatarOf(ctx, c.User)
 	visibility := cmp.Or(b.Visibility, a.cfg.Visibility, room.Public)
@@ -186,7 +191,7 @@ func (a *routes) createRoom(ctx context.Context, in *api.BodyOf[createBody]) (*c
 	id, s, err := a.cfg.Control.Create(ctx, actor, room.Create{
 		Title: b.Title, Description: b.Description, Rules: b.Rules, Mode: b.Mode, Tags: b.Tags, Language: b.Language,
 		StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy, Node: a.cfg.Self.ID, Fence: slices.Sorted(slices.Values(b.Regions)), Hitless: b.Hitless,
-		External: b.External, Origin: a.origin(ctx),
+		Show: b.Show, ShowName: showName, External: b.External, Origin: a.origin(ctx),
 		Admission: b.Admission.command(&visibility), Repeat: b.Repeat.command(), Host: host, Record: b.Record, Attendance: b.Attendance,
 	})
 	if err != nil {

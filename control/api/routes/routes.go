@@ -41,6 +41,8 @@ func (a *routes) register() {
 	a.registerRecovery()
 	a.registerHostToken()
 	a.registerHosts()
+	a.registerShows()
+	a.registerTeams()
 	a.registerReports()
 	a.registerAllRooms()
 	a.registerMesh()
@@ -53,6 +55,7 @@ var (
 	errNotSignedIn  = errors.New("this browser has no pending sign-in")
 	errPictures     = errors.New("avatars are disabled on this node")
 	errCreator      = errors.New("a token with the room:create scope is required")
+	errNoShows      = errors.New("some nodes do not support shows")
 	errNoAttendance = errors.New("this node does not support attendance")
 )
 
@@ -61,6 +64,10 @@ var problems = []api.ProblemType{
 	{Err: errNotSignedIn, Status: 403, Type: "not-signed-in", Title: "This browser has no pending sign-in", Before: "sign-in-refused"},
 	{
 		Err: errNoAttendance, Status: 503, Type: "upgrading", Title: "Attendance is available once every node of the mesh is upgraded",
+		RetryAfter: 5 * time.Second, Before: "wrong-room",
+	},
+	{
+		Err: errNoShows, Status: 503, Type: "upgrading", Title: "Shows are available once every node of the mesh is upgraded",
 		RetryAfter: 5 * time.Second, Before: "wrong-room",
 	},
 	{Err: errPictures, Status: 403, Type: "pictures-off", Title: "Avatars are disabled", Before: "wrong-room"},

@@ -97,7 +97,7 @@ func (a *routes) getNextOccurrence(ctx context.Context, in *api.RoomCall) (*api.
 func (a *routes) revealsOccurrence(ctx context.Context, from, next *room.State) bool {
 	c, _ := api.OptionalClaims(ctx)
 	switch {
-	case c.Administers(from.ID), c.User == next.Host && c.For(next.ID) == nil:
+	case c.Administers(from.ID), (c.User == next.Host || a.cfg.Access.OnTeam(next, c.User)) && c.For(next.ID) == nil:
 		return true
 	case next.ID.Private():
 		v := room.Visitor{Proof: access.VisitorOf(ctx).Proof}

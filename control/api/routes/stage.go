@@ -245,7 +245,7 @@ func (a *routes) moderatedRoom(ctx context.Context, id rotunda.RoomID, action st
 	if c.Role != rotunda.NoRole && c.Role.Rank() < role.Rank() {
 		role = c.Role // a token's role is a maximum here too
 	}
-	if !c.Administers(id) && role.Rank() < rotunda.Cohost.Rank() {
+	if !c.Administers(id) && c.Show == "" && role.Rank() < rotunda.Cohost.Rank() {
 		return nil, fmt.Errorf("%s as %s: %w", action, role, room.ErrForbidden)
 	}
 	return s, nil

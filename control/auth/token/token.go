@@ -107,6 +107,8 @@ type Claims struct {
 	MediaOnly bool `json:",omitempty"`
 	// KeyID is the kid of the key that verified the token. It is not a claim, and Mint ignores it.
 	KeyID string `json:",omitempty"`
+	// Show is set if the holder is on the team of the show that owns the request's room. It is not a claim, and Mint ignores it.
+	Show rotunda.UserID `json:"-"`
 	// Raw is the token itself. It is not a claim, and is set only at an edge, which passes it on with the holder's commands.
 	Raw string `json:"-"`
 }

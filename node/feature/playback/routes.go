@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/node/feature"
@@ -167,7 +168,7 @@ func (a *routes) summary(ctx context.Context, in *api.RoomCall) (*api.BodyOf[qua
 	if err != nil {
 		return nil, err
 	}
-	if s.Host != claims.User && s.Role(claims.User) != rotunda.Cohost && !claims.Administers(id) {
+	if !s.Moderates(access.ReaderOf(claims, s)) && !claims.Administers(id) {
 		return nil, fmt.Errorf("%w: only the host and co-hosts see the summary", room.ErrForbidden)
 	}
 	var sum quality.ListeningMinutes

@@ -44,7 +44,7 @@ func (n *Notifier) Follow(ctx context.Context, u, host rotunda.UserID, s *webpus
 	if err := host.Valid(); err != nil {
 		return Following{}, fmt.Errorf("%w: %v", room.ErrInvalid, err)
 	}
-	if host == u {
+	if host = n.pageOf(host); host == u {
 		return Following{}, fmt.Errorf("%w: you cannot follow yourself", room.ErrInvalid)
 	}
 	return n.edit(ctx, u, s, func(r *record) error {

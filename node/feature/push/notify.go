@@ -1,6 +1,7 @@
 package push
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -48,7 +49,7 @@ func payloadOf(kind Kind, s room.Summary) Payload {
 	if s.ID.Fenced() {
 		return p
 	}
-	p.Title, p.Host, p.HostName = s.Title, s.Host, s.HostName
+	p.Title, p.Host, p.HostName = s.Title, s.ShowOrHost(), cmp.Or(s.ShowName, s.HostName)
 	if kind == Soon {
 		p.StartsAt = s.StartsAt
 	}
@@ -173,20 +174,20 @@ func (b *broadcast) recipients(ctx context.Context, keys []string) (map[webpush.
 	if err != nil {
 		return nil, err
 	}
-	if b.banned(b.summary.Host) {
+	if b.banned(b.summary.ShowOrHost()) {
 		return nil, errObsolete
 	}
 	rows, err := b.records(ctx, keys)
 	if err != nil {
 		return nil, err
 	}
-	barred := b.cfg.Rooms.Directory.BarredBy(b.summary.Host)
+	barred := b.cfg.Rooms.Directory.BarredBy(b.summary.ShowOrHost())
 	out := map[webpush.Service][]recipient{}
 	for i, row := range rows {
 		u, r := userOf(row.Key), b.current(row)
 		reminder, reminded := r.Reminders[state.ID]
-		_, follows := r.Hosts[b.summary.Host]
-		follower := strings.HasPrefix(keys[i], followerPrefix(b.summary.Host))
+		_, follows := r.Hosts[b.summary.ShowOrHost()]
+		follower := strings.HasPrefix(keys[i], followerPrefix(b.summary.ShowOrHost()))
 		wanted := follower && follows && !reminded || !follower && reminded && b.admitted(state, u, reminder)
 		if b.kind == Started && (!wanted || u == b.summary.Host || state.Banned(u) || barred[u]) {
 			continue

@@ -1,6 +1,7 @@
 package push
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -97,7 +98,8 @@ func newReminder(now time.Time, s *room.State, c token.Claims, v room.Visitor) r
 func (n *Notifier) admitted(s *room.State, u rotunda.UserID, r reminder) bool {
 	t := r.Ticket
 	valid := t != nil && n.cfg.Now().Before(t.Expires) && n.cfg.People.Refused(token.Claims{User: u, ID: t.ID, Issued: t.Issued}) == nil
-	return s.Admits(room.Visitor{User: u, SignedIn: r.SignedIn, Ticket: valid, Proof: r.Link})
+	m := n.cfg.People.Member(s.Show, u)
+	return s.Admits(room.Visitor{User: u, SignedIn: r.SignedIn, Ticket: valid, Proof: r.Link, Team: m.Role != "", Left: m.Left()})
 }
 
 // decodeRecord decodes a row. A missing or unreadable row results in an empty record, so that it is replaced by the next
@@ -166,12 +168,26 @@ func (n *Notifier) current(row eventlog.Row) record {
 	r.Devices = slices.DeleteFunc(r.Devices, func(d device) bool {
 		return errors.Is(n.cfg.People.Refused(token.Claims{User: u, Issued: time.UnixMilli(d.At)}), people.ErrRevoked)
 	})
+	for host, since := range r.Hosts { // first, because the user may have been deleted after the move
+		if show := n.pageOf(host); show != host {
+			delete(r.Hosts, host)
+			r.Hosts[show] = cmp.Or(r.Hosts[show], since)
+		}
+	}
 	maps.DeleteFunc(r.Hosts, n.deletedSince)
 	maps.DeleteFunc(r.Reminders, func(id rotunda.RoomID, m reminder) bool {
 		s, known := n.cfg.Rooms.Directory.Room(id)
 		return known && s.State == room.Ended || !known && m.Until < now
 	})
 	return r
+}
+
+// pageOf returns the show that a host's page has become, or else the host.
+func (n *Notifier) pageOf(host rotunda.UserID) rotunda.UserID {
+	if show, page := n.cfg.People.MovedTo(host); page {
+		return show
+	}
+	return host
 }
 
 // deletedSince reports whether a user deleted their profile at or after the given time.

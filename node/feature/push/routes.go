@@ -1,6 +1,7 @@
 package push
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -8,6 +9,7 @@ import (
 	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/delivery/webpush"
+	"rotunda/control/people"
 	"rotunda/control/room"
 )
 
@@ -59,6 +61,9 @@ type (
 	remindCall struct {
 		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's ID."`
 		Body *followBody
+	}
+	followersCall struct {
+		Show rotunda.UserID `query:"show" maxLength:"128" example:"show_k3v7q7m2x4abk3v7q7m2x4abcd" doc:"Counts the followers of this show instead. Requires its team."`
 	}
 	removeReminderCall struct {
 		ID string `path:"id" maxLength:"64" example:"k3v9q7m2x4ab" doc:"The room's ID."`
@@ -135,8 +140,13 @@ func (a *routes) register() {
 		About:      "The response does not say who they are.",
 		NeedsToken: true, Rate: api.NewLimiter(countsPerUser), Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
-	}, func(ctx context.Context, _ *struct{}) (*api.BodyOf[Followers], error) {
-		f, err := a.notifier.Followers(ctx, api.ClaimsOf(ctx).User)
+	}, func(ctx context.Context, in *followersCall) (*api.BodyOf[Followers], error) {
+		if in.Show != "" {
+			if err := a.CheckTeam(ctx, in.Show, people.TeamHost); err != nil {
+				return nil, err
+			}
+		}
+		f, err := a.notifier.Followers(ctx, cmp.Or(in.Show, api.ClaimsOf(ctx).User))
 		return &api.BodyOf[Followers]{Body: f}, err
 	})
 	a.registerSubscriptions(perUser, perAddress)

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"maps"
 	"strconv"
 	"time"
 
@@ -78,7 +79,7 @@ func (n *Notifier) pseudonyms(s room.Summary) (all []string) {
 	}
 	for _, secret := range secrets {
 		h := hmac.New(sha256.New, secret)
-		h.Write([]byte("rotunda push owner 1\n" + s.Host))
+		h.Write([]byte("rotunda push owner 1\n" + s.ShowOrHost()))
 		all = append(all, base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:9]))
 	}
 	return all
@@ -97,6 +98,9 @@ func (n *Notifier) tasks(now time.Time, skip func(id string) bool) (due []task) 
 	}
 	for u, at := range n.cfg.People.Removed(now.Add(-purgeWindow)) {
 		due = append(due, n.cleanup(fmt.Sprintf("purge/%s/%d", u, at.UnixMilli()), at.Add(purgeWindow), audience{user: u, prefixes: []string{followerPrefix(u)}}))
+	}
+	for u, at := range n.cfg.People.PagesMovedSince(now.Add(-purgeWindow)) {
+		due = append(due, n.cleanup(fmt.Sprintf("move/%s/%d", u, at.UnixMilli()), at.Add(purgeWindow), audience{prefixes: []string{followerPrefix(u)}}))
 	}
 	day := now.Truncate(24 * time.Hour)
 	sweep := n.cleanup(fmt.Sprint("sweep/", day.Unix()), day.Add(24*time.Hour), audience{prefixes: []string{recordPrefix}})
@@ -143,7 +147,7 @@ func (n *Notifier) cleanup(id string, until time.Time, users audience) task {
 	}
 }
 
-// clean rewrites the records of the users with the given keys if they have invalid parts.
+// clean rewrites the records of the users with the given keys if they have invalid parts, or follow a page that has moved.
 func (n *Notifier) clean(ctx context.Context, keys []string) error {
 	rows, err := n.records(ctx, keys)
 	if err != nil {
@@ -152,7 +156,7 @@ func (n *Notifier) clean(ctx context.Context, keys []string) error {
 	var g errgroup.Group
 	g.SetLimit(cleanParallel)
 	for _, row := range rows {
-		if n.current(row).count() < decodeRecord(row).count() {
+		if now, stored := n.current(row), decodeRecord(row); now.count() < stored.count() || !maps.Equal(now.Hosts, stored.Hosts) {
 			g.Go(func() error {
 				_, err := n.update(ctx, userOf(row.Key), func(*record) error { return nil })
 				return err
@@ -182,7 +186,7 @@ func audienceOf(kind Kind, s room.Summary, followers bool) audience {
 	case kind == Soon:
 		return audience{user: s.Host}
 	case followers:
-		return audience{prefixes: []string{reminderPrefix(s.ID), followerPrefix(s.Host)}}
+		return audience{prefixes: []string{reminderPrefix(s.ID), followerPrefix(s.ShowOrHost())}}
 	}
 	return audience{prefixes: []string{reminderPrefix(s.ID)}}
 }

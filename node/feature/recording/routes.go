@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
 	"rotunda/control/caption"
@@ -217,7 +218,7 @@ func (a *routes) Playable(ctx context.Context, id rotunda.RoomID) (*room.State, 
 	if err := a.mayPlay(s, who); err != nil {
 		return nil, err
 	}
-	if s.Recording.Edit.Access == room.AccessPrivate && !s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}) {
+	if s.Recording.Edit.Access == room.AccessPrivate && !s.OwnsRecording(access.Rights(who)) {
 		a.AuditPrivateRead(ctx, s.ID)
 	}
 	return s, nil
@@ -227,8 +228,9 @@ var errExpired = fmt.Errorf("%w: the recording has expired", api.ErrNothingKept)
 
 // mayPlay returns nil if the holder of a token may play a room's recording. The claims are zero without a token.
 func (a *routes) mayPlay(s *room.State, who token.Claims) error {
+	who = a.cfg.Access.WithTeam(who, s) // a download is checked again after a change of the team
 	known := who.User != ""
-	privileged := known && (who.Administers(s.ID) || s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}))
+	privileged := known && (who.Administers(s.ID) || s.OwnsRecording(access.Rights(who)))
 	switch {
 	case !known && !a.cfg.Guests:
 		return api.ErrNoToken
@@ -358,7 +360,7 @@ func (a *routes) indexOf(ctx context.Context, in *recordingCall) (*recordingBody
 // mayEdit reports whether the caller may edit a room's recording.
 func mayEdit(ctx context.Context, s *room.State) bool {
 	who, known := api.OptionalClaims(ctx)
-	return known && (who.Manages(s.ID) || s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}))
+	return known && (who.Manages(s.ID) || s.OwnsRecording(access.Rights(who)))
 }
 
 // ownChapters returns all chapters of a recording if the caller owns it, so that an edit can keep those outside the trim.

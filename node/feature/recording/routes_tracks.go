@@ -61,7 +61,7 @@ func (a *routes) mayDownloadTracks(s *room.State, who token.Claims) error {
 	if err := a.mayPlay(s, who); err != nil {
 		return err
 	}
-	if backEnd := who.Manages(s.ID) && !who.FromOperator; !backEnd && !s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}) {
+	if backEnd := who.Manages(s.ID) && !who.FromOperator; !backEnd && !s.OwnsRecording(access.Rights(who)) {
 		return fmt.Errorf("%w: only the recording's owner can download its separate tracks", room.ErrForbidden)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/budget"
 	"rotunda/control/caption"
@@ -206,7 +207,7 @@ func (a *routes) correctTranscript(ctx context.Context, id rotunda.RoomID, line,
 	if err != nil {
 		return nil, err
 	}
-	if who := api.ClaimsOf(ctx); !who.Manages(id) && !s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}) {
+	if who := api.ClaimsOf(ctx); !who.Manages(id) && !s.OwnsRecording(access.Rights(who)) {
 		return nil, fmt.Errorf("only the recording's owner and the room's back end can edit the transcript: %w", room.ErrForbidden)
 	}
 	if err := a.service.Correct(ctx, s, line, text); err != nil {

@@ -21,6 +21,7 @@ const accessKey = "the-key-of-the-invitation-link"
 // a user affects no other room.
 type accessRoom struct {
 	id, title string
+	show      string                    // the owner's; the host is on its team
 	question  string                    // an approved one, by the listener
 	users     map[string]*meshtest.User // keyed by caller; "target" is the speaker used for {user} in routes
 }
@@ -114,6 +115,8 @@ var accessBodies = map[string]string{
 	"POST ~/pins": `{"url":"https://example.org/"}`, "PUT ~/pins/{pin}/place": `{"place":1}`, "POST ~/reactions": `{"emoji":"👏"}`,
 	"PATCH ~/repeat": `{"record":true}`, "PUT ~/repeat": `{"rule":"weekly","timeZone":"UTC"}`,
 	"POST ~/replay/reports": `{"reason":"Spam"}`, "POST /v1/hosts/{user}/reports": `{"reason":"Spam"}`,
+	"POST /v1/shows": `{"name":"Tides"}`, "PATCH /v1/shows/{show}": `{"bio":"Hello"}`, "POST /v1/shows/{show}/move": `{"rooms":["nosuchroom00"]}`,
+	"POST /v1/shows/{show}/team": `{"key":"invalid"}`, "PUT /v1/shows/{show}/team/{user}": `{"role":"host"}`,
 	"POST ~/reports": `{"reason":"Spam"}`, "POST ~/rotation/extend": `{"by":10}`,
 	"POST ~/handoff": `{"to":"nosuchroom00"}`, "POST ~/handoff-requests": `{"from":"nosuchroom00"}`,
 	"PUT /v1/push/subscription": `{"subscription":{"endpoint":"not a URL","keys":{"p256dh":"","auth":""}}}`, "POST /v1/push/unsubscribe": `{"endpoint":"none"}`,
@@ -136,13 +139,16 @@ func (r *accessRoom) request(route, caller string) (*http.Request, error) {
 	if caller == "link" {
 		query += "&key=" + accessKey
 	}
+	if strings.Contains(route, "{show}") && r.show == "" {
+		r.show = string(r.users["owner"].CreateShow("A show", r.users["host"], r.users["target"]))
+	}
 	if hostRoute(route) {
 		path = strings.Replace(path, "{user}", r.users["host"].ID(), 1)
 	}
 	path = strings.Replace(path, "/tracks/{user}", "/tracks/"+r.users["speaker"].ID(), 1) // the only user with recorded audio
 	address := strings.NewReplacer(
 		"~", "/v1/rooms/"+r.id, "{room}", r.id, "{title}", r.title, "{user}", r.users["target"].ID(), "{file}", r.users["owner"].ID()+".xml", "{pin}", "p1",
-		"{budget}", "none",
+		"{budget}", "none", "{show}", r.show,
 		"{name}", "episode.opus", "{session}", strings.Repeat("0", 32), "{hash}", strings.Repeat("0", 32), "{id}", "none", "{report}", "1", "{node}", "none", "{lang}", "es",
 		"{code}", "0000-0000",
 		"{question}", r.question, "{poll}", "1",
@@ -151,7 +157,7 @@ func (r *accessRoom) request(route, caller string) (*http.Request, error) {
 	switch {
 	case strings.HasSuffix(path, "/whip"), strings.HasSuffix(path, "/whep"):
 		body, contentType = "v=0", "application/sdp"
-	case route == "PUT /v1/profile/avatar":
+	case method == http.MethodPut && strings.HasSuffix(path, "/avatar"):
 		body, contentType = "not a picture", "image/png"
 	}
 	p := r.users[caller]

@@ -22,7 +22,7 @@ const (
 	byLink   = "GET ~?key=" + invitationKey
 )
 
-var takeBacks = slices.Concat(accessTakeBacks, stageTakeBacks, contentTakeBacks, replayTakeBacks, userTakeBacks, operatorTakeBacks)
+var takeBacks = slices.Concat(accessTakeBacks, stageTakeBacks, contentTakeBacks, replayTakeBacks, userTakeBacks, operatorTakeBacks, showTakeBacks)
 
 // linkHolder opens a private room, and returns a user who has entered it with its link. The probes are the ways in that this user has.
 func linkHolder(c *trial) *person {
@@ -472,6 +472,7 @@ var takesNothingBack = []string{
 	"PUT /v1/following/hosts/{user}", "PUT /v1/push/subscription", "PUT ~/backstage", "PUT ~/interpreters/{user}", "PUT ~/languages/{lang}",
 	"PUT ~/participants/{user}/exemption", "PUT ~/pins/{pin}/place", "PUT ~/polls/{poll}/vote", "PUT ~/questions/{question}/vote",
 	"PUT ~/recording/agreement", "PUT ~/recording/keep", "PUT ~/reminder", "PUT ~/repeat",
+	"POST /v1/shows", "POST /v1/shows/{show}/team", "PUT /v1/operator/shows/{show}/owners/{user}", adminPort + "PUT /v1/moderation/shows/{show}/owners/{user}",
 
 	adminPort + "DELETE /v1/drain", adminPort + "DELETE /v1/lock", adminPort + "DELETE /v1/log/members/{name}", adminPort + "DELETE /v1/members/{node}",
 	adminPort + "DELETE /v1/members/{node}/vote", adminPort + "DELETE /v1/moderation/bans/{user}", adminPort + "DELETE /v1/moderation/budgets/{budget}",
