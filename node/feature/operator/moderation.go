@@ -293,10 +293,14 @@ func (a *routes) ban(ctx context.Context, in *BanCall) (BanResult, error) {
 		return BanResult{}, err
 	}
 	for _, s := range a.cfg.Control.Directory.RoomsWith(user) {
-		if s.Host != user || s.State != room.Live {
+		var cmd room.Command = room.Remove{User: user, Reason: body.Reason}
+		switch {
+		case s.State != room.Live || s.Host != user && s.Show != user:
 			continue
+		case s.Show == user:
+			cmd = room.End{Reason: room.EndedHostRemoved}
 		}
-		if _, err := a.cfg.Control.Do(ctx, s.ID, api.OperatorActor(), room.Remove{User: user, Reason: body.Reason}); err != nil {
+		if _, err := a.cfg.Control.Do(ctx, s.ID, api.OperatorActor(), cmd); err != nil {
 			a.cfg.Logger.Warn("failed to transfer a banned host's room; it continues until the host times out", "room", s.ID, "error", err)
 		}
 	}
