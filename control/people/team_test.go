@@ -1,7 +1,6 @@
 package people
 
 import (
-	"encoding/json"
 	"maps"
 	"reflect"
 	"slices"
@@ -13,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/control/logstate"
 )
 
 var (
@@ -36,7 +36,7 @@ func randomTeamFact(t *rapid.T, s *State, now time.Time) (f Fact, ok bool) {
 }
 
 func copyOfState(t *rapid.T, s *State) *State {
-	data, err := json.Marshal(s)
+	data, err := logstate.EncodeJSON(s)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ func Manageable(cmd Command) bool {
 	switch cmd.(type) {
 	case ProposePin:
 		return true
-	case Create, Report, RequestHandoff:
+	case Create, Report, RequestHandoff, MoveToShow:
 		return false
 	}
 	r := right(cmd.Name(), rotunda.Host, false)

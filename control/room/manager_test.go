@@ -12,7 +12,7 @@ import (
 func TestManagerHasTheHostsRights(t *testing.T) {
 	personal := []string{
 		"create", "handoff_request", "report", "request", "withdraw", "accept", "link_take", "unmute", "publish", "unpublish", "claim",
-		"record_agree", "record_refuse",
+		"record_agree", "record_refuse", "move_to_show",
 	}
 	for _, p := range Permissions() {
 		if p.Command == "create" {

@@ -44,7 +44,7 @@ var permissions = []Permission{
 	{"handoff", Never, Never, Never, Any, Never, "ends the room; the other room's host must have accepted"},
 	{"erase", Never, Never, Never, Any, Any, "permanently deletes names and text; ends the room"},
 	{"forget", Never, Never, Never, Never, Any, "applies the deletion of a user; also after the end"},
-	{"move_to_show", Own, Own, Own, Own, Never, "by the owner of the room, its series and its recording; also after the end"},
+	{"move_to_show", Any, Any, Any, Any, Never, "by the owner of the room, its series and its recording; also after the end"},
 	{"leave_show", Never, Never, Never, Never, Any, "a user has left the team of the room's show"},
 	{"edit", Never, Never, Any, Any, Never, "title, description, rules, mode, tags, language, who may ask, policy"},
 	{"repeat", Never, Never, Never, Any, Any, "sets or stops the schedule of a recurring room; only the owner changes a series, and a node can only stop it"},

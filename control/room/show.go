@@ -82,8 +82,8 @@ type LeaveShow struct {
 func (MoveToShow) Name() string { return "move_to_show" }
 func (LeaveShow) Name() string  { return "leave_show" }
 
-func (MoveToShow) subject(_ *State, a Actor) rotunda.UserID { return a.User }
-func (c LeaveShow) subject(*State, Actor) rotunda.UserID    { return c.User }
+func (MoveToShow) subject(*State, Actor) rotunda.UserID  { return "" }
+func (c LeaveShow) subject(*State, Actor) rotunda.UserID { return c.User }
 
 // MayMove reports whether the actor owns everything that outlasts the room.
 func (s *State) MayMove(a Actor) bool {

@@ -41,7 +41,7 @@ type (
 		Admission   *AdmissionFields  `json:"admission,omitempty" doc:"Who may enter a private room, besides holders of a token for it."`
 		External    string            `json:"externalId,omitempty" maxLength:"512" example:"lesson-42" doc:"Your own ID for the room, at most 128 characters. It appears in the room, its events and room lists, and you can filter lists by it. Everyone who can see the room can read it."`
 		Host        *assignedHostBody `json:"host,omitempty" doc:"The room's host, if that is not the caller. Requires the scope room:assign-host. The caller does not join the room."`
-		Show        rotunda.UserID    `json:"show,omitempty" maxLength:"64" example:"show_k3v7q7m2x4abk3v7q7m2x4abcd" doc:"The show that owns the room. The caller must be on its team."`
+		Show        rotunda.UserID    `json:"show,omitempty" maxLength:"64" example:"" doc:"The show that owns the room. The caller must be on its team."`
 		Record      bool              `json:"record,omitempty" example:"false" doc:"Switches recording on, in every occurrence of a recurring room. The host owns the recording. This counts as the host's consent only if the host is the caller, and only for the first occurrence."`
 		Attendance  bool              `json:"attendance,omitempty" example:"false" doc:"Keeps track of which signed-in users listen, and for how long. See getAttendance. Cannot be changed later."`
 	}
