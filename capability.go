@@ -16,6 +16,9 @@ const (
 	CapabilityForget Capability = 17
 	// CapabilitySeriesBans nodes know room.EventSeries.Bans. An older node would admit the users whom a series has banned.
 	CapabilitySeriesBans Capability = 17
+	// CapabilityTranslation nodes know translated captions and caption problems. An older node would drop their settings, and its
+	// caption streams would stall at the first translation.
+	CapabilityTranslation Capability = 17
 	// CapabilityShows nodes know teams and the rooms of shows. An older node would drop both when it compacts the log.
 	CapabilityShows Capability = 17
 )

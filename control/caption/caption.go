@@ -47,7 +47,7 @@ type Post struct {
 }
 
 // Line is a caption as readers receive it. A line replaces an earlier one with the same ID and language. A line
-// without text removes it.
+// without text removes it. Both also remove the earlier line's machine translations.
 type Line struct {
 	Seq      uint64         `json:"seq" doc:"Increases with each line of the room, but not by one. It is less than 2^53." example:"1795435260000000"`
 	ID       string         `json:"id" doc:"A line replaces an earlier one with the same ID and language." example:"u17"`
@@ -59,6 +59,9 @@ type Line struct {
 	Machine  bool           `json:"machine" doc:"Whether a machine produced the line." example:"true"`
 	Start    time.Time      `json:"start" doc:"When the speech began, on the room's timeline." example:"2026-11-23T12:01:00Z"`
 	End      time.Time      `json:"end" doc:"When the speech ended, on the room's timeline." example:"2026-11-23T12:01:01.8Z"`
+
+	Original *Original `json:"original,omitempty" doc:"Set if the line is the mesh's machine translation of the line with the same ID."`
+	Fallback []string  `json:"fallback,omitempty" doc:"The other languages whose readers receive this line until a translation replaces it." example:"[\"es\"]"`
 }
 
 // Clean validates p and returns it with its text sanitized and its language in conventional form. Errors wrap

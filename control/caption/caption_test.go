@@ -90,8 +90,8 @@ func TestHistory(t *testing.T) {
 	for i := range 2 * HistoryMax {
 		post(61, Post{ID: fmt.Sprint("n", i), Text: "more"})
 	}
-	if n := len(h.After(0)); n != HistoryMax {
-		t.Errorf("the history has %d lines, want %d", n, HistoryMax)
+	if n := len(h.After(0)); n != HistoryMax+1 {
+		t.Errorf("the history has %d lines, want %d and the Spanish one", n, HistoryMax)
 	}
 }
 

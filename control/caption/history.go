@@ -11,8 +11,10 @@ import (
 )
 
 const (
-	// HistoryMax is how many lines a History keeps.
+	// HistoryMax is how many lines a History keeps in each language.
 	HistoryMax = 200
+	// entriesMax limits all languages together, because a host can keep changing those of the translations.
+	entriesMax = HistoryMax * (LanguagesMax + TranslationsMax + 1)
 	// partialLife is how long a History keeps a partial line that is not updated.
 	partialLife = 30 * time.Second
 	// charDuration is the time that it takes to say one character, for estimating the duration of a line.
@@ -31,6 +33,8 @@ type Entry struct {
 	URL   URLPost `json:"url,omitzero"`
 	JSON  []byte  `json:"-"`               // the encoding of Line, shared by all readers
 	Timed bool    `json:"timed,omitempty"` // see History.Timed
+
+	Parallel bool `json:"parallel,omitempty"` // see History.Route
 }
 
 // History holds the latest version of a room's recent lines, ordered by Seq. The zero value is empty. A copy of a History
@@ -66,22 +70,31 @@ func (h History) LastURLSeq(keyHash string) uint64 {
 	return 0
 }
 
-// Add adds e and removes the line that it replaces. It ignores an entry that is not newer than all others.
+// Add adds e and removes the line that it replaces, with that line's translations. It ignores an entry that is not newer than all others.
 func (h *History) Add(e Entry) {
 	if e.Line.Seq <= h.last {
 		return
 	}
 	e.JSON, _ = json.Marshal(e.Line) // fails only for a year above 9999
 	kept := make([]*Entry, 0, len(h.entries)+1)
+	count := 1 // of the lines in e's language
 	for _, old := range h.entries {
-		replaced := old.Line.ID == e.Line.ID && old.Line.Language == e.Line.Language
+		translated := old.Line.Original != nil && old.Line.Original.Language == e.Line.Language && e.Line.Original == nil
+		replaced := old.Line.ID == e.Line.ID && (old.Line.Language == e.Line.Language || translated)
 		abandoned := !old.Line.Final && e.Line.Seq-old.Line.Seq > uint64(partialLife.Microseconds())
-		if !replaced && !abandoned {
-			kept = append(kept, old)
+		if replaced || abandoned {
+			continue
+		}
+		if kept = append(kept, old); old.Line.Language == e.Line.Language {
+			count++
 		}
 	}
+	if count > HistoryMax {
+		oldest := slices.IndexFunc(kept, func(old *Entry) bool { return old.Line.Language == e.Line.Language })
+		kept = slices.Delete(kept, oldest, oldest+1)
+	}
 	kept = append(kept, &e)
-	h.entries, h.last = kept[max(0, len(kept)-HistoryMax):], e.Line.Seq
+	h.entries, h.last = kept[max(0, len(kept)-entriesMax):], e.Line.Seq
 	if e.Line.Final {
 		h.lastFinal = e.Line.Seq
 	}
@@ -98,14 +111,16 @@ func (h History) Timed(p Post) bool {
 	return p.DurationMs > 0
 }
 
+// nextSeq returns the Seq of a line that arrives at time now. It is derived from the time, so it keeps increasing when a node
+// without the full history becomes the room's home.
+func (h History) nextSeq(now time.Time) uint64 { return max(h.last+1, uint64(now.UnixMicro())) }
+
 // Compose returns the line for a cleaned post with an ID and a language that arrives at time now. It does not add the
 // line. ok is false if the post changes nothing: it is a retry, or a partial line that arrived after the final one.
-//
-// Seq is derived from the time, so it keeps increasing when a node without the full history becomes the room's home.
 func (h History) Compose(p Post, now time.Time) (l Line, ok bool) {
 	now = now.UTC()
 	l = Line{
-		Seq: max(h.last+1, uint64(now.UnixMicro())), ID: p.ID, Language: p.Language, Speaker: p.Speaker, Text: p.Text,
+		Seq: h.nextSeq(now), ID: p.ID, Language: p.Language, Speaker: p.Speaker, Text: p.Text,
 		Final: !p.Partial || p.Text == "", Machine: p.Machine,
 		End: now.Add(-time.Duration(p.DelayMs) * time.Millisecond).Truncate(time.Millisecond),
 	}
@@ -113,7 +128,7 @@ func (h History) Compose(p Post, now time.Time) (l Line, ok bool) {
 	var previousEnd time.Time
 	for _, e := range h.entries {
 		switch {
-		case e.Line.Language != p.Language:
+		case e.Line.Language != p.Language, e.Line.Original != nil:
 		case e.Line.ID == p.ID:
 			old = &e.Line
 		case e.Line.Final && e.Line.End.After(previousEnd) && e.Line.End.Before(l.End):

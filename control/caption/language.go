@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"golang.org/x/text/language"
 )
 
 // Undetermined is the tag of an unknown language.
@@ -37,28 +39,56 @@ func ParseLanguage(tag string) (string, error) {
 	return strings.Join(parts, "-"), nil
 }
 
-// MatchLanguage returns the tag in available that best matches want: the same tag, then a less specific one (es-MX
-// finds es), then the first with the same primary language (es finds es-MX). The available tags must be results of
-// [ParseLanguage].
+// BaseAndScript returns a tag's canonical language and its stated or likely script, such as "zh" and "Hant" for zh-TW.
+func BaseAndScript(tag string) (base, script string) {
+	parsed, err := language.Parse(tag)
+	b, confidence := parsed.Base()
+	if err != nil || confidence != language.Exact { // Base guesses a language for "und"
+		base, _, _ = strings.Cut(tag, "-")
+		return base, ""
+	}
+	s, _ := parsed.Script()
+	if base = b.String(); base == "no" { // written Norwegian is nearly always Bokmål
+		base = "nb"
+	}
+	return base, s.String()
+}
+
+// SameLanguage reports whether two tags have the same language and script, so that their readers need no translation.
+func SameLanguage(a, b string) bool {
+	baseA, scriptA := BaseAndScript(a)
+	baseB, scriptB := BaseAndScript(b)
+	return baseA == baseB && scriptA == scriptB
+}
+
+// MatchLanguage returns the tag in available that best matches want. It considers the tags with the same language and script (zh-TW
+// finds zh-Hant) or, if there are none, those with the same language. Among them it prefers the same tag, then a less specific one
+// (es-MX finds es), and then the first. The available tags must be results of [ParseLanguage].
 func MatchLanguage(want string, available []string) (tag string, ok bool) {
 	want, err := ParseLanguage(want)
 	if err != nil {
 		return "", false
 	}
-	for {
-		if slices.Contains(available, want) {
-			return want, true
-		}
-		i := strings.LastIndexByte(want, '-')
-		if i < 0 {
-			break
-		}
-		want = want[:i]
+	if slices.Contains(available, want) {
+		return want, true
 	}
-	for _, tag := range available {
-		if strings.HasPrefix(tag, want+"-") {
-			return tag, true
+	wantBase, wantScript := BaseAndScript(want)
+	best := 0
+	for _, candidate := range available {
+		base, script := BaseAndScript(candidate)
+		if base != wantBase {
+			continue
+		}
+		score := 1
+		if script == wantScript {
+			score += languageMax
+		}
+		if strings.HasPrefix(want, candidate+"-") {
+			score += len(candidate)
+		}
+		if score > best {
+			tag, best = candidate, score
 		}
 	}
-	return "", false
+	return tag, best > 0
 }

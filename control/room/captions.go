@@ -15,10 +15,15 @@ type Captions struct {
 	Recognizer bool     `json:"recognizer,omitempty"`              // the mesh's recognizer is switched on
 	Language   string   `json:"language,omitempty"`                // see State.CaptionLanguage
 	KeyHash    string   `json:"keyHash,omitempty" series:"partly"` // of the caption URL's key; empty: there is no URL
+
+	Translations []string        `json:"translations,omitempty"`       // the host's choice of languages; never changed in place
+	Problems     CaptionProblems `json:"problems,omitzero" series:"-"` // see State.CurrentCaptionProblems
 }
 
 // InUse reports whether the room has captions or is set up to receive them.
-func (c Captions) InUse() bool { return len(c.Languages) > 0 || c.Recognizer || c.KeyHash != "" }
+func (c Captions) InUse() bool {
+	return len(c.Languages)+len(c.Translations) > 0 || c.Recognizer || c.KeyHash != ""
+}
 
 // HasLanguage reports whether lines have been posted in a language.
 func (c Captions) HasLanguage(tag string) bool { return slices.Contains(c.Languages, tag) }
@@ -46,6 +51,8 @@ func (s *State) SpeakerName(u rotunda.UserID) (name string, ok bool) {
 type SetCaptions struct {
 	Recognizer *bool
 	Language   *string // empty: the room's language
+
+	Translations *[]string // empty: no translation
 }
 
 // SetCaptionKey replaces the key of the caption URL. An empty key revokes the URL.
@@ -72,7 +79,13 @@ func (c SetCaptions) decide(d *draft) error {
 			return err
 		}
 	}
-	if next.Recognizer != d.Captions.Recognizer || next.Language != d.Captions.Language {
+	if c.Translations != nil {
+		var err error
+		if next.Translations, err = d.translations(*c.Translations); err != nil {
+			return err
+		}
+	}
+	if !slices.Equal(next.Translations, d.Captions.Translations) || next.Recognizer != d.Captions.Recognizer || next.Language != d.Captions.Language {
 		d.emit(EventCaptions{Captions: next})
 	}
 	return nil
@@ -133,10 +146,17 @@ type ViewCaptions struct {
 	Languages  []string `json:"languages" nullable:"false" doc:"The languages in which lines have been posted, in order of first use." example:"[\"en\"]"`
 	Recognizer bool     `json:"recognizer" doc:"Whether the mesh's speech recognizer is switched on." example:"false"`
 	URL        bool     `json:"url" doc:"Whether the room has a caption URL." example:"true"`
+
+	Translations        []string `json:"translations,omitempty" doc:"The languages into which the mesh translates the lines." example:"[\"en\",\"es\"]"`
+	RecognizerProblem   string   `json:"recognizerProblem,omitempty" doc:"Why the recognizer produces no lines: failing, waiting or unavailable." example:"failing"`
+	FailingTranslations []string `json:"failingTranslations,omitempty" doc:"The languages whose translation is failing." example:"[\"es\"]"`
 }
 
 func (s *State) viewCaptions(v *View) {
 	if c := s.Captions; c.InUse() {
 		v.Captions = &ViewCaptions{Languages: append([]string{}, c.Languages...), Recognizer: c.Recognizer, URL: c.KeyHash != ""}
+		problems := s.CurrentCaptionProblems()
+		v.Captions.Translations = slices.Clone(s.TranslationTargets())
+		v.Captions.RecognizerProblem, v.Captions.FailingTranslations = problems.Recognizer, problems.Translations
 	}
 }

@@ -91,6 +91,7 @@ var permissions = []Permission{
 	{"captions", Never, Never, Any, Any, Never, "the caption settings; the same users may post captions"},
 	{"caption_url", Never, Never, Any, Any, Never, "creates, replaces or revokes the caption URL"},
 	{"caption_language", Never, Never, Never, Never, Any, "the first caption in a language was posted"},
+	{"caption_problems", Never, Never, Never, Never, Any, "the recognizer or the translation server has failed or recovered"},
 	{"question_show", Never, Never, Any, Any, Never, "makes a written question the current one; while live"},
 	{"question_hide", Never, Never, Any, Any, Any, "the current question"},
 	{"question_answer", Never, Never, Any, Any, Never, "adds a chapter; while live"},

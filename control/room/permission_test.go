@@ -111,7 +111,7 @@ func commandOn(t *testing.T, name string, u rotunda.UserID) Command {
 		Unban{u}, Report{User: u, Reason: "Spam"}, ProposePin{URL: "https://example.org"}, ApprovePin{"p1"}, MovePin{"p1", 1},
 		Record{}, StopRecording{}, DeleteRecording{}, EditRecording{}, AddRecordingCopy{Node: "n1"}, GiveConsent{}, WithdrawConsent{User: u}, MarkAttendanceReady{},
 		Forget{User: u},
-		SetCaptions{Recognizer: new(true)}, SetCaptionKey{linkKey}, AddCaptionLanguage{"en"},
+		SetCaptions{Recognizer: new(true)}, SetCaptionKey{linkKey}, AddCaptionLanguage{"en"}, ReportCaptionProblems{CaptionProblems{Recognizer: "failing"}},
 		ShowQuestion{}, HideQuestion{}, AnswerQuestion{}, RemoveQuestion{}, OpenPoll{}, CountPoll{}, ClosePoll{}, HidePoll{}, RemovePoll{},
 		AddLanguage{"es"}, RemoveLanguage{"es"}, AssignInterpreter{u, "es"}, RemoveInterpreter{u},
 		Unpin{"p-" + PinID(u)}, Rotate{Turn: 60}, NextTurn{}, ExtendTurn{10}, StopRotation{}, Publish{Node: "n1"}, Unpublish{User: u, Epoch: 1}, Claim{},

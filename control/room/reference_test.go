@@ -86,7 +86,7 @@ var eventDocs = []struct {
 		{"invited", "`user` was invited to speak."},
 		{"accepted", "`user` accepted an invitation. They are on stage, muted."},
 		{"declined", "`user` declined an invitation, or it was revoked."},
-		{"captions_changed", "The caption settings or the caption URL changed, or captions began in a new language."},
+		{"captions_changed", "The caption settings or the caption URL changed, captions began in a new language, or the recognizer or a translation failed or recovered."},
 		{"language_added", "An interpretation channel was added."},
 		{"language_removed", "An interpretation channel was removed."},
 		{"interpreter_assigned", "The user was assigned to an interpretation channel, and is muted."},

@@ -25,18 +25,19 @@ type Kind string
 
 // The kinds.
 const (
-	Disk       Kind = "disk"
-	Bucket     Kind = "bucket"
-	Recognizer Kind = "recognizer"
-	Push       Kind = "push"
-	ACME       Kind = "acme"
-	SignIn     Kind = "sign-in"
-	Webhook    Kind = "webhook"
-	Etcd       Kind = "etcd"
-	CDN        Kind = "cdn"
-	Port       Kind = "port"    // one of the node's own public ports
-	Machine    Kind = "machine" // a limit of the operating system; only for probes
-	Expiry     Kind = "expiry"  // a certificate or token that expires soon; only for probes
+	Disk        Kind = "disk"
+	Bucket      Kind = "bucket"
+	Recognizer  Kind = "recognizer"
+	Translation Kind = "translation"
+	Push        Kind = "push"
+	ACME        Kind = "acme"
+	SignIn      Kind = "sign-in"
+	Webhook     Kind = "webhook"
+	Etcd        Kind = "etcd"
+	CDN         Kind = "cdn"
+	Port        Kind = "port"    // one of the node's own public ports
+	Machine     Kind = "machine" // a limit of the operating system; only for probes
+	Expiry      Kind = "expiry"  // a certificate or token that expires soon; only for probes
 )
 
 // staleAfter is the time after which a failure no longer counts if the service is not tried again.
@@ -44,7 +45,7 @@ const staleAfter = 10 * time.Minute
 
 // Status is the state of one dependency on one node.
 type Status struct {
-	Kind         Kind      `json:"kind" example:"bucket" doc:"disk, bucket, recognizer, push, acme, sign-in, webhook, etcd, cdn or port."`
+	Kind         Kind      `json:"kind" example:"bucket" doc:"disk, bucket, recognizer, translation, push, acme, sign-in, webhook, etcd, cdn or port."`
 	Name         string    `json:"name" example:"https://s3.example.org" doc:"Identifies the dependency among those of its kind."`
 	LastSuccess  time.Time `json:"lastSuccess,omitzero" doc:"When it last worked. Omitted if it has not since the node started."`
 	LastFailure  time.Time `json:"lastFailure,omitzero" doc:"When it last failed."`

@@ -63,6 +63,7 @@ var homes = map[string][]string{
 	"golang.org/x/text/encoding/":             {"internal/textfile", "node/feature/captions"},
 	"golang.org/x/text/transform":             {"internal/textfile", "node/feature/captions"},
 	"go.mau.fi/util":                          {"control/sanitize"},
+	"golang.org/x/text/language":              {"control/caption", "node/translate"},
 	"golang.org/x/text/cases":                 {"control/sanitize"},
 	"golang.org/x/text/unicode/norm":          {"control/sanitize"},
 	"golang.org/x/time/rate":                  {"*"},

@@ -58,6 +58,8 @@ type Config struct {
 	Playback  Playback  `yaml:"playback"`
 	Reports   Reports   `yaml:"reports"`
 
+	Translation Translation `yaml:"translation"`
+
 	// Webhooks (webhooks) are the endpoints that receive room events in the Standard Webhooks format. Each has a url and
 	// secret_files, with one secret per file. Messages carry one signature per secret, so that you can rotate secrets.
 	// The optional events list filters by event type. Private addresses are refused unless the optional networks list

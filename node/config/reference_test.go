@@ -239,7 +239,7 @@ func TestReferenceExamples(t *testing.T) {
 		"/etc/rotunda/fra-1.region", "node.key", "/etc/rotunda/web.crt", "node.crt", "/etc/rotunda/web.key", "node.key", "/etc/rotunda/oidc.secret", "node.key",
 		"/etc/rotunda/turn.secret", "node.key", "/etc/rotunda/store.secret", "node.key", "/etc/rotunda/speech.key", "node.key", "/etc/rotunda/webhook.secret", "node.key", "/etc/rotunda/city.mmdb", "ca.crt", "/etc/rotunda/store-ca.crt", "ca.crt",
 		"/etc/rotunda/logo.svg", "ca.crt", "/etc/rotunda/logo-dark.svg", "ca.crt", "/etc/rotunda/logo.png", "ca.crt",
-		"/etc/rotunda/ca.key", "node.key",
+		"/etc/rotunda/ca.key", "node.key", "/etc/rotunda/translation.key", "node.key",
 		"/etc/rotunda/eu-central.issuer", "node.key", "/etc/rotunda/edge.crt", "node.crt", "/etc/rotunda/edge.key", "node.key", "/etc/rotunda/", "") // the files that folder has made
 	var c Config
 	for _, f := range leaves(&c) {

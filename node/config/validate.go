@@ -56,6 +56,7 @@ func (c Config) check() Problems {
 	c.checkPush(k)
 	c.checkPlayback(k)
 	c.Captions.check(k)
+	c.Translation.check(k)
 	c.Branding.parse(k)
 	for _, region := range slices.Sorted(maps.Keys(c.WAN)) {
 		key := "wan." + string(region)

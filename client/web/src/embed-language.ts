@@ -1,6 +1,6 @@
 // The audio language list of the embedded player (see embed.ts).
 import { languageName } from "./client/core/captions.ts";
-import { matchLanguage } from "./client/core/interpretation.ts";
+import { matchLanguage } from "./client/core/language.ts";
 import type { Recorded } from "./client/core/recorded.ts";
 import type { RoomApi } from "./client/core/room-api.ts";
 import { carriedOver } from "./client/core/timeline.ts";

@@ -4,9 +4,11 @@ import type { TestContext } from "node:test";
 import { Api } from "../src/client/core/api.ts";
 import type { Caption, CaptionState } from "../src/client/core/captions.ts";
 import { historyMax, languageName, merge, noCaptions, parseCaption, pickLanguage, startsTurn } from "../src/client/core/captions.ts";
+import { matchLanguage, sameLanguage } from "../src/client/core/language.ts";
 import { Route } from "../src/client/core/route.ts";
 import { Store } from "../src/client/core/store.ts";
 import { asView } from "../src/client/core/view.ts";
+import { CachedRoom } from "../src/client/room/cached-room.ts";
 import { CaptionReader } from "../src/client/room/captions.ts";
 import { initialState } from "../src/client/room/session-state.ts";
 import { usual } from "../src/client/room/settings.ts";
@@ -49,6 +51,53 @@ describe("caption lines", () => {
       lines.map((_, i) => startsTurn(lines, i)),
       [true, false, true, true],
     );
+  });
+
+  test("a translation replaces its original in place, and is replaced only by another text", () => {
+    const spanish = line("a", "Hola.", { lang: "es", machine: true, original: { lang: "he", text: "שלום.", machine: false } });
+    assert.deepEqual([spanish.machine, spanish.dir, spanish.original], [true, "auto", { lang: "he", dir: "rtl", text: "שלום.", machine: false }]);
+    const hebrew = line("a", "שלום.", { lang: "he" });
+    const lines = [hebrew, line("b", "Bye."), spanish, hebrew].reduce(merge, []);
+    assert.deepEqual([texts(lines), startsTurn(lines, 1)], [["Hola.", "Bye."], false]);
+    assert.deepEqual(texts(merge(lines, { ...hebrew, text: "היי." })), ["היי.", "Bye."]);
+  });
+
+  test("scripts and aliases are matched", () => {
+    const offered = ["und", "zh-Hans", "zh-Hant", "sr", "sr-Latn", "nb", "he", "fil"];
+    const matches = {
+      "zh-TW": "zh-Hant",
+      zh_hk: "zh-Hant",
+      zh: "zh-Hans",
+      "zh-SG": "zh-Hans",
+      "sr-ME": "sr-Latn",
+      "sr-Cyrl-RS": "sr",
+      no: "nb",
+      iw: "he",
+      tl: "fil",
+      en: "",
+      und: "und",
+    };
+    for (const [tag, want] of Object.entries(matches)) assert.equal(matchLanguage(offered, tag), want, tag);
+    assert.equal(matchLanguage(["zh", "zh-TW"], "zh-HK"), "zh-TW");
+    assert.deepEqual([sameLanguage("en-GB", "en"), sameLanguage("zh", "zh-TW"), sameLanguage("und", "en")], [true, false, false]);
+  });
+
+  test("a reader at a CDN keeps the recent lines of every language", async () => {
+    const room = new CachedRoom();
+    for (let i = 0; i <= historyMax; i++) {
+      room.showCaption({ id: `${i}`, lang: "en", end: "", fallback: ["es"] });
+      if (i < historyMax) room.showCaption({ id: `${i}`, lang: "es", end: "" });
+      room.showCaption({ id: `${i}`, lang: "fr", end: "" });
+    }
+    const read = async (language: string) => {
+      const stream = new AbortController();
+      const response = room.captions(language, stream.signal);
+      stream.abort();
+      const events = await response.text();
+      return ["en", "es", "fr"].map((lang) => events.split(`"lang":"${lang}"`).length - 1);
+    };
+    assert.deepEqual(await read("fr"), [0, 0, historyMax]);
+    assert.deepEqual(await read("es"), [historyMax, historyMax, 0]);
   });
 
   test("the closest language is chosen", () => {
@@ -105,7 +154,7 @@ function reading(t: TestContext, languages: string[], pass = "") {
     requests.at(-1)!.send(`id: ${seq}\nevent: caption\ndata: ${JSON.stringify(line(`${seq}`, text))}\n\n`);
     return settle();
   };
-  return { requests, refusals, route, shown, stopped, settle, offer, post };
+  return { requests, refusals, route, shown, stopped, settle, offer, post, current: () => state };
 }
 
 describe("the caption reader", () => {
@@ -122,6 +171,21 @@ describe("the caption reader", () => {
         ["?lang=en", true],
         ["?lang=es", false],
       ],
+    );
+  });
+
+  test("it reads a translation, and reports the problems that affect it", async (t) => {
+    const { requests, shown, settle, current } = reading(t, ["es-MX"]);
+    const problems = [];
+    for (const more of [{ failingTranslations: ["fr"] }, { failingTranslations: ["es"] }, { recognizerProblem: "failing" }, {}]) {
+      shown.set({ feed: { at: "up" }, view: asView({ state: "live", captions: { languages: ["en"], translations: ["es", "fr"], ...more } }) });
+      await settle();
+      problems.push(current().problem);
+    }
+    assert.deepEqual(problems, [undefined, "translation", "recognizer", undefined]);
+    assert.deepEqual(
+      requests.map(({ url }) => new URL(url).search),
+      ["?lang=es"],
     );
   });
 

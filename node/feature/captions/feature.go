@@ -1,4 +1,4 @@
-// Package captions carries the live captions of rooms, and runs the operator's speech recognizer.
+// Package captions carries the live captions of rooms, and uses the operator's speech recognizer and translation server.
 //
 // A room's home orders the lines and sends them through the cascade to the standby and to the nodes that have readers. The
 // rules for lines, their history and their replication are in the pure package control/caption.
@@ -31,6 +31,9 @@ func Feature() feature.Definition {
 func check(cfg config.Config) config.Problems {
 	_, err := openRecognizer(cfg, nil)
 	if err == nil {
+		_, err = cfg.Translation.Open(nil)
+	}
+	if err == nil {
 		return nil
 	}
 	key, _, _ := strings.Cut(err.Error(), ": ")
@@ -38,6 +41,10 @@ func check(cfg config.Config) config.Problems {
 }
 
 func probes(cfg config.Config, e env.Env) []dependency.Probe {
+	return append(recognizerProbes(cfg, e), translationProbes(cfg, e)...)
+}
+
+func recognizerProbes(cfg config.Config, e env.Env) []dependency.Probe {
 	r, err := openRecognizer(cfg, e.Network)
 	switch {
 	case err != nil:
@@ -58,7 +65,11 @@ func open(h *feature.Host) (feature.Feature, error) {
 	if err != nil {
 		return feature.Feature{}, err
 	}
-	sv := &service{host: h, recognizer: recognizer, rooms: map[rotunda.RoomID]*roomCaptions{}}
+	translator, err := h.Config.Translation.Open(h.Env.Network)
+	if err != nil {
+		return feature.Feature{}, err
+	}
+	sv := &service{host: h, recognizer: recognizer, translator: translator, rooms: map[rotunda.RoomID]*roomCaptions{}}
 	h.Rooms.Observe(sv.observe)
 	h.Peers.SetRecognizer(recognizer.scope())
 	return feature.Feature{API: sv.extension(), Calls: captionCall.Serve(sv.serve), Provides: sv}, nil
@@ -66,8 +77,10 @@ func open(h *feature.Host) (feature.Feature, error) {
 
 func (sv *service) extension() api.Extension {
 	return api.Extension{
-		Routes:      func(r *api.Router) { (&routes{r, r.Config(), sv, budget.NewCap(caption.TranscriptMax)}).register() },
-		SchemaNames: map[reflect.Type]string{reflect.TypeFor[caption.Line](): "CaptionLine", reflect.TypeFor[caption.Post](): "CaptionPost"},
+		Routes: func(r *api.Router) { (&routes{r, r.Config(), sv, budget.NewCap(caption.TranscriptMax)}).register() },
+		SchemaNames: map[reflect.Type]string{
+			reflect.TypeFor[caption.Line](): "CaptionLine", reflect.TypeFor[caption.Post](): "CaptionPost", reflect.TypeFor[caption.Original](): "CaptionOriginal",
+		},
 		Problems: []api.ProblemType{
 			api.Invalid(caption.ErrInvalid),
 			{Err: caption.ErrRate, Status: http.StatusTooManyRequests, Type: "rate-limited", Title: "Too many requests", Detail: true, RetryAfter: time.Second},

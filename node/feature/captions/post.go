@@ -21,6 +21,8 @@ const (
 	captionPostTimeout = 5 * time.Second
 	// captionRetry is the first delay between attempts. It doubles up to captionHeartbeat.
 	captionRetry = 10 * time.Millisecond
+	// historyPage is the approximate limit of the entries in one response, in bytes.
+	historyPage = peercall.ResponseMax / 8
 )
 
 // The timeout of captionCall allows for three round trips.
@@ -39,7 +41,7 @@ type captionResponse struct {
 	Limited bool            `json:"limited,omitempty"`
 	Entries []caption.Entry `json:"entries,omitempty"`
 	URLSeq  uint64          `json:"urlSeq,omitempty"`
-	Problem string          `json:"problem,omitempty"` // with Entries: why this node's recognizer produces no captions
+	More    bool            `json:"more,omitempty"` // with Entries: later ones did not fit
 }
 
 // post validates up to caption.BatchMax lines and publishes them in a live room. It may be called at any node
@@ -171,9 +173,14 @@ func (c *roomCaptions) call(ctx context.Context, node rotunda.NodeID, q captionR
 	return response
 }
 
-// fetchHistory returns the entries of another node that are newer than this node's, or nil if the call fails.
-func (c *roomCaptions) fetchHistory(ctx context.Context, node rotunda.NodeID) []caption.Entry {
-	return c.call(ctx, node, captionRequest{After: c.snapshot.Load().history.Last()}).Entries
+// fetchHistory returns the entries of another node that are newer than this node's, up to the first call that fails.
+func (c *roomCaptions) fetchHistory(ctx context.Context, node rotunda.NodeID) (entries []caption.Entry) {
+	for after := c.snapshot.Load().history.Last(); ; after = entries[len(entries)-1].Line.Seq {
+		response := c.call(ctx, node, captionRequest{After: after})
+		if entries = append(entries, response.Entries...); !response.More || len(response.Entries) == 0 {
+			return entries
+		}
+	}
 }
 
 // serve answers [peercall.Captions].
@@ -191,10 +198,12 @@ func (c *roomCaptions) serve(q captionRequest) captionResponse {
 	response := captionResponse{OK: true}
 	switch {
 	case len(q.Posts) == 0 && q.URL.KeyHash == "":
-		if problem := c.recognizerProblem.Load(); problem != nil {
-			response.Problem, _ = problem.Load().(string)
-		}
+		size := 0
 		for _, e := range c.history.After(q.After) {
+			if size += len(e.JSON); size > historyPage {
+				response.More = true
+				break
+			}
 			response.Entries = append(response.Entries, *e)
 		}
 	case c.pub == nil || c.state.Home != c.host.Config.ID || c.state.Phase != room.Live:
@@ -235,8 +244,7 @@ func (c *roomCaptions) accept(p caption.Post, from caption.URLPost) {
 		line.Name = profile.Name
 	}
 	entry := caption.Entry{Line: line, URL: from, Timed: c.history.Timed(p)}
-	c.send(caption.Update{LastFinal: c.history.LastFinal(), Entry: &entry})
-	c.history.Add(entry)
+	c.add(c.history.Route(entry, c.state.FallbackLanguages()))
 	if transcripts, ok := feature.Find[feature.Transcripts](c.host.Features); ok && line.Final {
 		transcripts.AddCaption(feature.Caption{State: c.state, Line: line, Speakers: speakers, Timed: entry.Timed})
 	}

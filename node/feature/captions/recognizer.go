@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -85,23 +84,6 @@ const (
 	problemWaiting     = "waiting"
 	problemUnavailable = "unavailable"
 )
-
-// recognizerProblem returns why a room has no machine captions although they are switched on. It returns "" if there is no
-// problem, or if the room's home does not say.
-func (sv *service) recognizerProblem(ctx context.Context, s *room.State) string {
-	if !s.Captions.Recognizer || s.Phase != room.Live {
-		return ""
-	}
-	// The request reads the history after its end, so the response has no lines.
-	q := captionRequest{Room: s.ID, After: math.MaxUint64}
-	var response captionResponse // an error is ignored, because the settings are useful without the problem
-	if s.Home == sv.host.Config.ID {
-		response, _ = sv.serve(ctx, q)
-	} else {
-		response, _ = captionCall.Call(ctx, sv.host.Mesh.Call, s.Home, q)
-	}
-	return response.Problem
-}
 
 // updateRecognizer starts, restarts or stops a room's recognition task. The caller holds the room's lock.
 func (sv *service) updateRecognizer(c *roomCaptions, s *room.State) {

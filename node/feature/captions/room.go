@@ -19,6 +19,7 @@ import (
 	"rotunda/internal/wait"
 	"rotunda/node/feature"
 	"rotunda/node/rooms"
+	"rotunda/node/translate"
 )
 
 const (
@@ -39,6 +40,9 @@ type roomCaptions struct {
 
 	recognizerProblem atomic.Pointer[atomic.Value] // of the latest recognition task; see service.transcribe
 
+	translator   *translate.Client // nil if none is configured
+	untranslated chan struct{}     // capacity 1; makes translate look at the snapshot
+
 	snapshot atomic.Pointer[captionSnapshot] // what readers see; stored under mu
 	changed  chan struct{}                   // capacity 1; makes run reconsider this node's role
 	unread   chan struct{}                   // capacity 1; makes wakeReaders run
@@ -55,6 +59,8 @@ type roomCaptions struct {
 	readers  map[chan struct{}]struct{}
 	pub      *cascade.Publication // nil unless this node accepts lines as the home
 	frames   rotunda.Seq          // frames written to pub
+
+	languages map[string]languageHealth // of the translations, while this node is the home
 }
 
 type captionSnapshot struct {
@@ -122,6 +128,7 @@ func (c *roomCaptions) update(s *room.State) {
 func (c *roomCaptions) share() {
 	c.snapshot.Store(&captionSnapshot{c.state, c.history})
 	wait.Notify(c.unread)
+	wait.Notify(c.untranslated)
 }
 
 // wakeReaders wakes all readers after each change, until ctx ends.
@@ -179,8 +186,8 @@ func (c *roomCaptions) run(ctx context.Context) {
 	}
 }
 
-// publish makes this node accept lines and send heartbeats, until ctx ends. If the node has not replicated the history,
-// it first tries to load it from the previous standby and home. The standby has it if the home has failed.
+// publish makes this node accept lines, translate them and send heartbeats, until ctx ends. If the node has not replicated the
+// history, it first tries to load it from the previous standby and home. The standby has it if the home has failed.
 func (c *roomCaptions) publish(ctx context.Context, stream rotunda.StreamID, replicated bool) {
 	c.mu.Lock()
 	previous := c.previous
@@ -197,11 +204,18 @@ func (c *roomCaptions) publish(ctx context.Context, stream rotunda.StreamID, rep
 		return
 	}
 	defer pub.Close()
+	c.mu.Lock()
+	c.pub = pub
+	clear(c.languages)
+	c.mu.Unlock()
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { c.translate(ctx) })
+	running.Go(func() { c.reportProblems(ctx) })
 	heartbeat := time.NewTicker(captionHeartbeat)
 	defer heartbeat.Stop()
 	for ctx.Err() == nil {
 		c.mu.Lock()
-		c.pub = pub
 		c.send(caption.Update{LastFinal: c.history.LastFinal()})
 		c.mu.Unlock()
 		wait.Either(ctx, heartbeat.C, pub.WantedChanged())
@@ -209,6 +223,12 @@ func (c *roomCaptions) publish(ctx context.Context, stream rotunda.StreamID, rep
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pub = nil
+}
+
+// add publishes an entry and adds it to the history. The caller holds c.mu, and c.pub is set.
+func (c *roomCaptions) add(e caption.Entry) {
+	c.send(caption.Update{LastFinal: c.history.LastFinal(), Entry: &e})
+	c.history.Add(e)
 }
 
 // send writes an update to the caption stream. The caller holds c.mu, and c.pub is set.

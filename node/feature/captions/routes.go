@@ -24,7 +24,10 @@ type routes struct {
 
 const captionsTag = "Rooms"
 
-var errNoRecognizer = fmt.Errorf("no speech recognizer is configured for this room: %w", room.ErrConflict)
+var (
+	errNoRecognizer  = fmt.Errorf("no speech recognizer is configured for this room: %w", room.ErrConflict)
+	errNoTranslation = fmt.Errorf("no translation server is configured for this room, or a node has not been upgraded: %w", room.ErrConflict)
+)
 
 type (
 	captionsBody struct {
@@ -33,13 +36,19 @@ type (
 	captionSettingsEdit struct {
 		Recognizer *bool   `json:"recognizer,omitempty" example:"true" doc:"Switch the mesh's speech recognizer on or off."`
 		Language   *string `json:"language,omitempty" example:"en" doc:"The language of the recognizer and of lines that name none. An empty value selects the room's language."`
+
+		Translations *[]string `json:"translations,omitempty" example:"[\"es\"]" doc:"Up to 10 languages to translate into. An empty list turns translation off."`
 	}
 	captionSettings struct {
 		Recognizer          bool   `json:"recognizer" example:"false" doc:"Whether the mesh's speech recognizer is switched on."`
 		RecognizerAvailable bool   `json:"recognizerAvailable" example:"true" doc:"Whether the operator has configured a recognizer for this room."`
-		RecognizerProblem   string `json:"recognizerProblem,omitempty" example:"failing" doc:"Why the recognizer produces no captions although it is on: failing, waiting (for capacity) or unavailable. Only GET returns it."`
+		RecognizerProblem   string `json:"recognizerProblem,omitempty" example:"failing" doc:"Why the recognizer produces no captions although it is on: failing, waiting (for capacity) or unavailable."`
 		Language            string `json:"language" example:"en" doc:"The language of the recognizer and of lines that name none. It is und if unknown."`
 		URL                 bool   `json:"url" example:"false" doc:"Whether the room has a caption URL."`
+
+		Translations         []string `json:"translations" nullable:"false" example:"[\"es\"]" doc:"The languages that were chosen for translation."`
+		TranslationAvailable bool     `json:"translationAvailable" example:"true" doc:"Whether the operator has a translation server that this room may use."`
+		FailingTranslations  []string `json:"failingTranslations,omitempty" example:"[\"es\"]" doc:"The languages whose translation is failing."`
 	}
 	captionSettingsAnswer struct {
 		ETag string `header:"ETag" example:"\"17\"" doc:"The room's sequence number, for the header Rotunda-After."`
@@ -67,13 +76,12 @@ func (a *routes) register() {
 		if err != nil {
 			return nil, err
 		}
-		answer := a.captionSettings(s)
-		answer.Body.RecognizerProblem = a.service.recognizerProblem(ctx, s)
-		return answer, nil
+		return a.captionSettings(s), nil
 	})
 	api.Register(a, api.Operation{
 		ID: "setCaptionSettings", Method: http.MethodPatch, Path: path + "/settings", Tag: captionsTag, Summary: "Change the caption settings",
-		About: "Omitted fields are unchanged. Requires the host or co-host role.", NeedsToken: true, Consistency: api.Preferred, Errors: errs,
+		About:      "Omitted fields are unchanged. Requires the host or co-host role. In a private room, only the host can turn translation on.",
+		NeedsToken: true, Consistency: api.Preferred, Errors: errs,
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 	}, a.setCaptionSettings)
 	a.registerCaptionStream(path)
@@ -140,9 +148,18 @@ func (a *routes) metered(ctx context.Context, c token.Claims, s *room.State, lin
 }
 
 func (a *routes) captionSettings(s *room.State) *captionSettingsAnswer {
+	problems := s.CurrentCaptionProblems()
 	return &captionSettingsAnswer{api.ETag(s), captionSettings{
 		Recognizer: s.Captions.Recognizer, RecognizerAvailable: a.service.recognizerAvailable(s), Language: s.CaptionLanguage(), URL: s.Captions.KeyHash != "",
+		Translations: append([]string{}, s.Captions.Translations...), TranslationAvailable: a.translationAvailable(s),
+		RecognizerProblem: problems.Recognizer, FailingTranslations: problems.Translations,
 	}}
+}
+
+// translationAvailable reports whether a host may turn translation on. It assumes that the room's home has this node's configuration.
+func (a *routes) translationAvailable(s *room.State) bool {
+	host := a.service.host
+	return host.Config.Translation.Serves(s.Fence) && allCoresHave(host.Mesh.Cores(), rotunda.CapabilityTranslation)
 }
 
 func (a *routes) setCaptionSettings(ctx context.Context, in *api.RoomAnd[captionSettingsEdit]) (*captionSettingsAnswer, error) {
@@ -153,7 +170,11 @@ func (a *routes) setCaptionSettings(ctx context.Context, in *api.RoomAnd[caption
 	if on := in.Body.Recognizer; on != nil && *on && !s.Captions.Recognizer && !a.service.recognizerAvailable(s) {
 		return nil, errNoRecognizer
 	}
-	if s, err = a.Execute(ctx, s.ID, room.SetCaptions{Recognizer: in.Body.Recognizer, Language: in.Body.Language}); err != nil {
+	if tags := in.Body.Translations; tags != nil && len(*tags) > len(s.Captions.Translations) && !a.translationAvailable(s) {
+		return nil, errNoTranslation
+	}
+	change := room.SetCaptions{Recognizer: in.Body.Recognizer, Language: in.Body.Language, Translations: in.Body.Translations}
+	if s, err = a.Execute(ctx, s.ID, change); err != nil {
 		return nil, err
 	}
 	return a.captionSettings(s), nil

@@ -20,7 +20,7 @@ import (
 
 type captionStreamCall struct {
 	Room     string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
-	Language string `query:"lang" example:"es-MX" doc:"Receive only the room's closest language. The default is all languages."`
+	Language string `query:"lang" example:"es-MX" doc:"Receive only the room's closest language, and the lines that are its fallback. The default is all languages."`
 	After    uint64 `query:"after" example:"1795435260000000" doc:"Receive only lines with a greater seq. The header Last-Event-ID takes precedence."`
 	Pass     string `query:"pass" example:"q3Zk8mJ0cT1xW5nB7vR2yL4hD6sF9gA0eU1iO3pK5jM" doc:"The pass from the stay event, for rejoining a locked room."`
 }
@@ -97,16 +97,15 @@ func (c *captionReader) send(s *room.State, h caption.History) error {
 			return c.end("forbidden")
 		}
 		c.state = s
-		c.language, _ = caption.MatchLanguage(c.wanted, s.Captions.Languages)
+		c.language, _ = caption.MatchLanguage(c.wanted, s.ReadableLanguages())
 	}
 	var b []byte
 	for _, e := range h.After(c.after) {
-		if !s.Captions.HasLanguage(e.Line.Language) && s.Phase != room.Ended {
+		if e.Line.Original == nil && !s.Captions.HasLanguage(e.Line.Language) && s.Phase != room.Ended {
 			break // the line has overtaken the event that adds its language
 		}
 		c.after = e.Line.Seq
-		gone := s.Banned(e.Line.Speaker) || !e.Line.Start.After(s.ForgottenAt(e.Line.Speaker))
-		if c.wanted != "" && e.Line.Language != c.language || gone || e.Line.Start.Before(c.horizon) {
+		if c.wanted != "" && !e.Line.IsFor(c.language) || withheld(s, &e.Line) || e.Line.Start.Before(c.horizon) {
 			continue
 		}
 		b = strconv.AppendUint(append(b, "id: "...), e.Line.Seq, 10)
@@ -122,6 +121,11 @@ func (c *captionReader) send(s *room.State, h caption.History) error {
 		return c.end("ended")
 	}
 	return nil
+}
+
+// withheld reports whether a line's speaker has been banned or deleted.
+func withheld(s *room.State, l *caption.Line) bool {
+	return s.Banned(l.Speaker) || !l.Start.After(s.ForgottenAt(l.Speaker))
 }
 
 // end writes the event that closes the stream permanently.

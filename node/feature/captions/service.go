@@ -11,13 +11,15 @@ import (
 	"rotunda/control/room"
 	"rotunda/node/feature"
 	"rotunda/node/rooms"
+	"rotunda/node/translate"
 )
 
 // service holds the captions of the rooms that this node serves. Its methods may be called concurrently, and do not check
 // permissions.
 type service struct {
 	host       *feature.Host
-	recognizer *recognizer // nil if none is configured
+	recognizer *recognizer       // nil if none is configured
+	translator *translate.Client // nil if none is configured
 
 	mu    sync.Mutex // guards rooms; taken after a room's lock
 	rooms map[rotunda.RoomID]*roomCaptions
@@ -54,6 +56,7 @@ func (sv *service) open(r *rooms.Room, s *room.State) *roomCaptions {
 	}
 	c := &roomCaptions{
 		host: sv.host, room: r, changed: make(chan struct{}, 1), unread: make(chan struct{}, 1), readers: map[chan struct{}]struct{}{},
+		translator: sv.translator, untranslated: make(chan struct{}, 1), languages: map[string]languageHealth{},
 		posted: rate.NewLimiter(caption.Rate, caption.Burst), accepted: rate.NewLimiter(caption.Rate, caption.Burst),
 	}
 	c.update(s)

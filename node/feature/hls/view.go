@@ -30,7 +30,7 @@ var cacheable = map[reflect.Type][]string{
 	reflect.TypeFor[room.ViewPin]():            strings.Fields("URL Note User Name At Approved Place"),
 	reflect.TypeFor[room.ViewWarning]():        strings.Fields("Count At Reason Public Name"),
 	reflect.TypeFor[room.ViewRecording]():      strings.Fields("On Suspended Since Access Shared Ready Agreed Owner OwnerName"),
-	reflect.TypeFor[room.ViewCaptions]():       strings.Fields("Languages Recognizer URL"),
+	reflect.TypeFor[room.ViewCaptions]():       strings.Fields("Languages Translations RecognizerProblem FailingTranslations Recognizer URL"),
 	reflect.TypeFor[room.ViewInterpretation](): strings.Fields("Languages Interpreters"),
 	reflect.TypeFor[room.ViewQuestions]():      strings.Fields("Policy Current LastAnswered"),
 	reflect.TypeFor[room.Question]():           strings.Fields("ID Text Name At"),

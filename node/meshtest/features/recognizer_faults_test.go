@@ -14,7 +14,7 @@ import (
 	"rotunda/node/meshtest"
 )
 
-// The doctor, the home's health and the host at another node all learn that the recognizer fails.
+// The doctor, the home's health, and the host and a reader at another node all learn that the recognizer fails.
 func TestRecognizerFaultsAreNamed(t *testing.T) {
 	t.Parallel()
 	speech := filepath.Join("..", "..", "recognize", "sample.wav")
@@ -35,8 +35,10 @@ func TestRecognizerFaultsAreNamed(t *testing.T) {
 					t.Fatal(err)
 				}
 				wantDiagnosis(t, m, home, dependency.Recognizer, cause, "captions.")
-				if got := ada.At(other).Expect(http.StatusOK, "GET", settings, ""); !strings.Contains(got, `"recognizerProblem":"failing"`) {
-					t.Errorf("the settings name no problem: %s", got)
+				for path, user := range map[string]*meshtest.User{settings: ada.At(other), api.RoomPath(room, ""): other.Guest("bob")} {
+					m.Await(path+" names the problem", func() bool {
+						return strings.Contains(user.Expect(http.StatusOK, "GET", path, ""), `"recognizerProblem":"failing"`)
+					})
 				}
 			})
 		}

@@ -53,6 +53,8 @@ select { min-inline-size: 0; max-inline-size: 10rem; min-block-size: 44px; paddi
 strong { color: var(--ink) }
 footer { display: flex; flex-wrap: wrap; align-items: center; gap: 2px 12px; font-size: .75rem; color: var(--soft) }
 footer p { margin-inline-end: auto }
+#original { display: flex; align-items: center; gap: 4px; min-block-size: 24px }
+#original input { flex: none; inline-size: auto; margin: 0 }
 footer > a { color: inherit; line-height: 24px }
 .brand { display: flex; align-items: center; gap: 6px; font-weight: 600; overflow-wrap: anywhere }
 .mark { block-size: var(--mark) }
@@ -92,7 +94,8 @@ var page = template.Must(template.New("player").Parse(`<!doctype html>
       <button type="button" id="go-live" hidden>{{.Words.GoLive}}</button>
       <p><a id="open" href="{{.Card.Link}}" target="_blank" rel="noopener"{{if not .Card.Link}} hidden{{end}}>{{.Open}}</a></p>
       <select id="language" aria-label="{{.Words.AudioLanguage}}" title="{{.Words.AudioLanguage}}" hidden><option value="">{{.Words.Original}}</option></select>
-      <span id="automatic" hidden>{{.Words.Automatic}}</span>
+      <span id="automatic" hidden></span>
+      <label id="original" hidden><input type="checkbox" />{{.Words.ShowOriginal}}</label>
       {{with .Brand.Terms}}<a href="{{.}}" target="_blank" rel="noopener">{{$.Words.Terms}}</a>{{end}}
       {{with .Brand.Privacy}}<a href="{{.}}" target="_blank" rel="noopener">{{$.Words.Privacy}}</a>{{end}}
       {{with .Brand.Contact}}<a href="{{.}}" target="_blank" rel="noopener">{{$.Words.Contact}}</a>{{end}}

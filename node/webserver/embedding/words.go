@@ -12,7 +12,7 @@ type words struct {
 	Bot          string `json:"bot"`
 	Voices       string `json:"voices"`
 	Attendance   string `json:"attendance"`
-	Automatic    string `json:"-"`
+	Automatic    string `json:"automatic"`
 	NoCaptions   string `json:"noCaptions"`
 	Failed       string `json:"failed"`
 	Captions     string `json:"-"`
@@ -38,6 +38,11 @@ type words struct {
 	Retrying     string `json:"retrying"`
 	Disconnected string `json:"disconnected"`
 	Idle         string `json:"-"`
+
+	Translated       string `json:"translated"`
+	ShowOriginal     string `json:"-"`
+	RecognizerFails  string `json:"recognizer"`
+	TranslationFails string `json:"translation"`
 }
 
 // english is the fallback for languages without a translation.
@@ -56,6 +61,7 @@ var english = words{
 	"The replay could not be loaded. Trying again…",
 	"Cannot connect right now. Try again.",
 	"Nothing scheduled yet",
+	"Machine translation", "Show original", "Automatic captions are not working right now.", "Translation is not working right now.",
 }
 
 // translations holds the labels in the web client's other languages, by primary language subtag.
@@ -76,6 +82,7 @@ var translations = map[string]words{
 		"No se pudo cargar la grabación. Reintentando…",
 		"No se puede conectar ahora. Inténtalo de nuevo.",
 		"Aún no hay nada programado",
+		"Traducción automática", "Mostrar original", "Los subtítulos automáticos no funcionan ahora.", "La traducción no funciona ahora.",
 	},
 	"pt": {
 		"Ouvir", "Pausar", "Conectando…", "Reconectando…", "Com alguns segundos de atraso", "bot", "Bots que recebem cada voz separadamente:",
@@ -92,6 +99,7 @@ var translations = map[string]words{
 		"Não foi possível carregar a gravação. Tentando novamente…",
 		"Não é possível conectar agora. Tente novamente.",
 		"Nada agendado ainda",
+		"Tradução automática", "Mostrar original", "As legendas automáticas não estão funcionando.", "A tradução não está funcionando.",
 	},
 	"fr": {
 		"Écouter", "Mettre en pause", "Connexion…", "Reconnexion…", "Avec quelques secondes de retard", "robot",
@@ -109,6 +117,7 @@ var translations = map[string]words{
 		"Impossible de charger la rediffusion. Nouvel essai…",
 		"Connexion impossible pour le moment. Réessayez.",
 		"Rien de prévu pour le moment",
+		"Traduction automatique", "Afficher l’original", "Les sous-titres automatiques sont indisponibles.", "La traduction est indisponible.",
 	},
 	"id": {
 		"Dengarkan", "Jeda", "Menghubungkan…", "Menghubungkan ulang…", "Tertinggal beberapa detik", "bot",
@@ -125,6 +134,7 @@ var translations = map[string]words{
 		"Rekaman tidak dapat dimuat. Mencoba lagi…",
 		"Tidak dapat terhubung saat ini. Coba lagi.",
 		"Belum ada jadwal",
+		"Terjemahan mesin", "Tampilkan teks asli", "Takarir otomatis sedang tidak berfungsi.", "Terjemahan sedang tidak berfungsi.",
 	},
 	"ar": {
 		"استمع", "إيقاف مؤقت", "جارٍ الاتصال…", "إعادة الاتصال…", "متأخر بضع ثوانٍ", "روبوت", "روبوتات تتلقى كل صوت على حدة:",
@@ -141,6 +151,7 @@ var translations = map[string]words{
 		"تعذّر تحميل التسجيل. جارٍ إعادة المحاولة…",
 		"تعذّر الاتصال الآن. حاول مرة أخرى.",
 		"لا شيء مجدول بعد",
+		"ترجمة آلية", "عرض النص الأصلي", "الشرح النصي التلقائي لا يعمل الآن.", "الترجمة لا تعمل الآن.",
 	},
 	"hi": {
 		"सुनें", "रोकें", "जुड़ रहा है…", "फिर जुड़ रहा है…", "कुछ सेकंड पीछे", "बॉट", "हर आवाज़ अलग-अलग पाने वाले बॉट:",
@@ -157,6 +168,7 @@ var translations = map[string]words{
 		"रिकॉर्डिंग लोड नहीं हो सकी। फिर कोशिश हो रही है…",
 		"अभी कनेक्ट नहीं हो पा रहा। फिर कोशिश करें।",
 		"अभी कुछ शेड्यूल नहीं है",
+		"मशीनी अनुवाद", "मूल पाठ दिखाएँ", "स्वचालित कैप्शन अभी काम नहीं कर रहे।", "अनुवाद अभी काम नहीं कर रहा।",
 	},
 }
 

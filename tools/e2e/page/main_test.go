@@ -53,6 +53,8 @@ var long = []string{
 	"TestExamplePages", "TestExampleBackends", "TestSystemMediaControls",
 	// TestPageCaptions, and the stories about recognizers, residency and waiting lines in node/meshtest.
 	"TestMachineCaptionsFromSpeech", "TestResidencyInThePage", "TestWaitingInLine",
+	// captions.test.ts, node/translate and the tests of translation in node/meshtest/features.
+	"TestTranslatedSpeech", "TestTranslationAtACDN",
 	// TestOverflowListenerTakesPart, overflow.test.ts, and the HLS tests in node/meshtest/features.
 	"TestOverflowListenersLeaveTheCDN", "TestOverflowOnAnIPhone", "TestOverflowInOtherPlayers",
 }

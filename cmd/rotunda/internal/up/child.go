@@ -116,7 +116,7 @@ func (c *child) ready(ctx context.Context, addr string, members int) error {
 }
 
 // sharedSections are the sections of the configuration that are the same on all nodes.
-var sharedSections = []string{"PUSH", "CAPTIONS", "LIMITS", "ROOMS", "REPORTS", "BRANDING"}
+var sharedSections = []string{"PUSH", "CAPTIONS", "TRANSLATION", "LIMITS", "ROOMS", "REPORTS", "BRANDING"}
 
 // childEnvironment is the environment without what would override the configuration that `up` wrote.
 func childEnvironment(environ []string, colour bool) []string {

@@ -1,3 +1,6 @@
+import { matchLanguage } from "./language.ts";
+import type { View } from "./view.ts";
+
 /** Caption is one line of a room's captions. */
 export interface Caption {
   /** Identifies the line. It stays the same while the text changes. */
@@ -20,16 +23,20 @@ export interface Caption {
   start: string;
   /** When the speech ended, in RFC 3339 format. */
   end: string;
+  /** Set if the line is a machine translation, which has replaced this original. Label such lines. */
+  original?: Pick<Caption, "lang" | "dir" | "text" | "machine">;
 }
 
 /** CaptionState is an immutable snapshot of a room's captions in one language. Unchanged lines keep their identity. */
 export interface CaptionState {
   /** The status is "idle" while there is no stream to read, for example before the room's first line and after its end. */
   status: "idle" | "connecting" | "live" | "reconnecting" | "failed";
-  /** The language of the lines, or "" if the room has no captions yet. */
+  /** The selected language, or "" if the room has no captions yet. A line that has no translation is in its own language. */
   language: string;
   /** The most recent lines, oldest first. */
   lines: readonly Caption[];
+  /** Set while the mesh's recognizer produces no lines, or while its translation into the selected language fails. */
+  problem?: "recognizer" | "translation";
 }
 
 /** CaptionOptions selects the captions to read. */
@@ -58,7 +65,7 @@ export function parseCaption(data: string): Caption | null {
   const string = (name: string) => (typeof fields[name] === "string" ? fields[name] : "");
   const [lang, text] = [string("lang"), string("text")];
   const [final, machine] = [fields["final"] === true, fields["machine"] === true];
-  return {
+  const line = {
     id: string("id"),
     lang,
     dir: directionOf(lang),
@@ -70,6 +77,19 @@ export function parseCaption(data: string): Caption | null {
     start: string("start"),
     end: string("end"),
   };
+  const original = fields["original"] as Record<string, unknown> | null | undefined;
+  if (typeof original?.["lang"] !== "string" || typeof original["text"] !== "string") return line;
+  return translated(
+    { ...line, lang: original["lang"], dir: directionOf(original["lang"]), text: original["text"], machine: original["machine"] === true },
+    lang,
+    text,
+  );
+}
+
+/** translated returns the machine translation of a line. */
+export function translated(line: Caption, language: string, translation: string): Caption {
+  const { lang, dir, text, machine } = line.original ?? line;
+  return { ...line, lang: language, dir: directionOf(language), text: translation, machine: true, original: { lang, dir, text, machine } };
 }
 
 /** merge adds a line, or replaces the line with the same ID in place. A line without text is removed. */
@@ -78,27 +98,30 @@ export function merge(lines: readonly Caption[], line: Caption): readonly Captio
   if (!known) return line.text === "" ? lines : [...lines, line].slice(-historyMax);
   if (line.text === "") return lines.filter((each) => each !== known);
   if (known.final && !line.final) return lines;
+  if (known.original?.text === line.text && known.original.lang === line.lang) return lines; // an original that follows its translation
   return lines.map((each) => (each === known ? line : each));
 }
 
 /** startsTurn reports whether the line at index i has another speaker or source than the line before it. */
 export function startsTurn(lines: readonly Caption[], i: number): boolean {
-  return lines[i]?.speaker !== lines[i - 1]?.speaker || lines[i]?.machine !== lines[i - 1]?.machine;
+  return lines[i]?.speaker !== lines[i - 1]?.speaker || recognized(lines[i]) !== recognized(lines[i - 1]);
 }
 
-/**
- * pickLanguage returns the available language that best matches the first possible preference: the same tag, a less
- * specific one, or another with the same primary language. It falls back to the first available language, or "".
- */
+/** recognized reports whether a machine produced the line or, for a translation, its original. */
+export function recognized(line: Caption | undefined): boolean {
+  return (line?.original ?? line)?.machine === true;
+}
+
+/** captionLanguages returns the languages in which a room's captions can be read. */
+export function captionLanguages(view: View | null): string[] {
+  return [...new Set([...(view?.captions?.languages ?? []), ...(view?.captions?.translations ?? [])])];
+}
+
+/** pickLanguage returns the match for the first preference that has one. It falls back to the first available language, or "". */
 export function pickLanguage(preferred: readonly string[], available: readonly string[]): string {
   for (const each of preferred) {
-    const subtags = each.toLowerCase().split(/[-_]/);
-    for (let n = subtags.length; n > 0; n--) {
-      const found = available.find((tag) => tag.toLowerCase() === subtags.slice(0, n).join("-"));
-      if (found) return found;
-    }
-    const related = available.find((tag) => tag.startsWith(`${subtags[0]}-`));
-    if (related) return related;
+    const found = matchLanguage(available, each);
+    if (found) return found;
   }
   return available[0] ?? "";
 }

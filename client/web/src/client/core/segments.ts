@@ -8,6 +8,9 @@ import type { View } from "./view.ts";
 export const segmentMs = 2_000;
 const stepMs = 100;
 const silentLevel = 127;
+/** SegmentCaption is a line of the caption stream. The readers of its fallback languages receive it too. */
+export type SegmentCaption = Pick<Caption, "id" | "lang" | "end"> & { fallback?: string[] };
+
 /** Playback starts this far behind the live audio. */
 const startDelayMs = 3_900;
 /** A segment should arrive when the buffer, including that segment, holds between these amounts. The delay is up to a second more. */
@@ -22,7 +25,7 @@ export interface SegmentState {
   views: Array<{ at: number; room: View }>;
   presence: { listeners: number; hls: number; questions: number; reactions?: Record<string, number> };
   questions?: Omit<QuestionState, "status">;
-  captions?: Caption[];
+  captions?: SegmentCaption[];
   speech?: Record<string, number[]>;
   withdrawn?: number[];
   weight: number;

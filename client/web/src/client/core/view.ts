@@ -170,7 +170,15 @@ export interface View {
   warnings: Record<string, Warning>;
   talk: Record<string, { name?: string; spokeSeconds: number; bot?: boolean }>;
   bots?: Record<string, { name: string; separateVoices: boolean }>; // the connected bots, by user
-  captions?: { languages: string[]; recognizer: boolean; url: boolean }; // set if the room has captions or is set up to receive them
+  /** Set if the room has captions or is set up to receive them. */
+  captions?: {
+    languages: string[];
+    recognizer: boolean;
+    url: boolean;
+    translations?: string[];
+    recognizerProblem?: string;
+    failingTranslations?: string[];
+  };
   interpretation?: { languages: string[]; interpreters: Record<string, string> }; // interpreters maps users, also those off stage, to languages
   questions?: { policy: QuestionPolicy; current?: CurrentQuestion }; // set if the room accepts written questions, or has done so
   poll?: Poll; // the poll that everyone sees

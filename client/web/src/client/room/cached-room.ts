@@ -1,9 +1,13 @@
-import type { Caption } from "../core/captions.ts";
-import type { SegmentState } from "../core/segments.ts";
+import type { SegmentCaption, SegmentState } from "../core/segments.ts";
 import type { View } from "../core/view.ts";
 
 /** Readers of an event stream give up after 35 s of silence. */
 const keepaliveMs = 10_000;
+
+/** How many caption lines are kept in each language, as at a node. */
+const historyMax = 200;
+
+const isFor = (line: SegmentCaption, language: string) => line.lang === language || line.fallback?.includes(language);
 
 /** EventSink is an open event stream. */
 type EventSink = (type: string, data: unknown) => void;
@@ -15,6 +19,7 @@ export class CachedRoom {
   #questions: SegmentState["questions"];
   readonly #feeds = new Set<EventSink>();
   readonly #captions = new Map<EventSink, string>(); // with each stream's language
+  #lines: SegmentCaption[] = []; // in all languages, so that a reader can change theirs
 
   /** hasCaptionReaders reports whether a caption stream is open. */
   get hasCaptionReaders(): boolean {
@@ -41,8 +46,11 @@ export class CachedRoom {
     if (presence) this.showAudience({ presence: { ...presence, reactions: { ...presence.reactions, [emoji]: (presence.reactions?.[emoji] ?? 0) + 1 } } });
   }
 
-  showCaption(line: Caption): void {
-    for (const [send, language] of this.#captions) if (line.lang === language) send("caption", line);
+  showCaption(line: SegmentCaption): void {
+    const own = this.#lines.filter(({ lang }) => lang === line.lang);
+    const dropped = own.find(({ id }) => id === line.id) ?? own.at(-historyMax);
+    this.#lines = [...this.#lines.filter((each) => each !== dropped), line];
+    for (const [send, language] of this.#captions) if (isFor(line, language)) send("caption", line);
   }
 
   /** questions returns the first page of questions. voted reports whether the user votes for one. */
@@ -61,10 +69,11 @@ export class CachedRoom {
     });
   }
 
-  /** captions returns a caption stream that ends when signal aborts. */
+  /** captions returns a caption stream that starts with the recent lines, and ends when signal aborts. */
   captions(language: string, signal: AbortSignal): Response {
     return eventStream(signal, (send) => {
       this.#captions.set(send, language);
+      for (const line of this.#lines) if (isFor(line, language)) send("caption", line);
       return () => this.#captions.delete(send);
     });
   }

@@ -1,7 +1,7 @@
 // The caption reader. It loads on demand, and the public client serves it as /client/v1-captions.js.
 import { backoff } from "../core/backoff.ts";
 import type { CaptionOptions, CaptionState } from "../core/captions.ts";
-import { merge, noCaptions, parseCaption, pickLanguage } from "../core/captions.ts";
+import { captionLanguages, merge, noCaptions, parseCaption, pickLanguage } from "../core/captions.ts";
 import type { Problem } from "../core/problem.ts";
 import { EventParser } from "../core/sse.ts";
 import type { SessionContext, SessionOptions } from "./session-state.ts";
@@ -28,7 +28,7 @@ export class CaptionReader {
   readonly #preferred: readonly string[];
   readonly #listener: (state: CaptionState) => void;
   #state = noCaptions;
-  #published: { state: CaptionState; lines: number } | undefined;
+  #published: { state: CaptionState; lines: number; problem: CaptionState["problem"] } | undefined;
   #after = ""; // the ID of the last event in the current language
   #target: string | undefined; // the language, source and user of the current stream; "" if there is none
   #stream = new AbortController();
@@ -54,7 +54,7 @@ export class CaptionReader {
   /** sync opens, replaces or closes the stream to match the session. */
   #sync(): void {
     const { view, feed, cached } = this.#session.shown.value;
-    const language = pickLanguage([...this.#preferred, view?.language ?? ""], view?.captions?.languages ?? []);
+    const language = pickLanguage([...this.#preferred, view?.language ?? ""], captionLanguages(view));
     const wanted = language !== "" && view?.state === "live" && feed.at !== "off" && feed.at !== "refused";
     const target = wanted ? JSON.stringify([language, this.#options.route.base, this.#session.me, cached]) : "";
     if (target === this.#target) return this.#publish();
@@ -143,10 +143,12 @@ export class CaptionReader {
   /** publish tells the listener of a change. It omits the lines whose audio the user has not reached yet. */
   #publish(): void {
     const state = this.#state;
-    const { behind } = this.#session.shown.value;
+    const { behind, view } = this.#session.shown.value;
+    const { recognizerProblem, failingTranslations } = view?.captions ?? {};
+    const problem = recognizerProblem ? "recognizer" : failingTranslations?.includes(state.language) ? "translation" : undefined;
     const lines = behind ? state.lines.filter(({ start }) => !(Date.parse(start) > behind.at)) : state.lines;
-    if (state === this.#published?.state && lines.length === this.#published.lines) return;
-    this.#published = { state, lines: lines.length };
-    this.#listener(behind ? { ...state, lines } : state);
+    if (state === this.#published?.state && lines.length === this.#published.lines && problem === this.#published.problem) return;
+    this.#published = { state, lines: lines.length, problem };
+    this.#listener({ ...state, lines, ...(problem && { problem }) });
   }
 }

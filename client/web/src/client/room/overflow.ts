@@ -3,7 +3,7 @@ import type { Edge } from "../core/api.ts";
 import { grantOf, isGuest, roomPath, timeoutMs } from "../core/api.ts";
 import type { Routes } from "../core/calls.ts";
 import { query, segment } from "../core/calls.ts";
-import { matchLanguage } from "../core/interpretation.ts";
+import { matchLanguage } from "../core/language.ts";
 import { crowded } from "../core/line.ts";
 import type { Poll, QuestionState } from "../core/questions.ts";
 import type { Schema } from "../core/schema.ts";

@@ -1,5 +1,6 @@
 import type { CaptionOptions, CaptionState } from "../core/captions.ts";
-import { interprets, matchLanguage } from "../core/interpretation.ts";
+import { interprets } from "../core/interpretation.ts";
+import { matchLanguage } from "../core/language.ts";
 import type { Line, Phase } from "../core/line.ts";
 import { phaseOf } from "../core/line.ts";
 import { newsOf } from "../core/news.ts";

@@ -1107,6 +1107,21 @@ export default {
     unspecified: "Not specified",
     recognizerFails: "Automatic captions are not working right now. If this continues, contact the site’s operator.",
     waitingForRecognizer: "Speech recognition is busy with other rooms. Captions start when it is free.",
+    translated: "Machine translation",
+    translatedLead: "A machine has translated these captions, so they may contain errors.",
+    original: "Show original",
+    problems: {
+      recognizer: "Automatic captions are not working right now.",
+      translation: "Translation is not working right now, so you see the original.",
+    },
+    recognizerChip: "Captions are not working",
+    translationChip: "Translation is not working",
+    translation: "Translated captions",
+    translationLead: "Choose up to ten languages. The text of all captions is then sent to a translation service.",
+    translationNeedsHost: "Only the host can turn on translation in a private room.",
+    addTranslation: "Translate into",
+    removeTranslation: "Stop translating into {language}",
+    translationServerFails: "The translation server is not translating into {languages}. If this continues, contact the site’s operator.",
   },
 
   transcript: {

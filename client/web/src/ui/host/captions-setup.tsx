@@ -11,50 +11,59 @@ import { useBusy } from "../shared/hooks.ts";
 import { lastingRole } from "../shared/ownership.ts";
 import { RevokedNote } from "./revoked-note.tsx";
 import { Link } from "../room/share.tsx";
+import { TranslationSetup } from "./translation-setup.tsx";
 
 /** Setup is the response of the room's route /captions/settings. */
 interface Setup {
   recognizer: boolean;
   recognizerAvailable: boolean;
-  recognizerProblem?: "failing" | "waiting" | "unavailable";
   language: string; // of the recognizer, and of lines that name none
+  translations?: string[]; // missing at a node of release 0.9.0
+  translationAvailable: boolean;
 }
 
-/** problemPollMs is how often the open sheet asks whether the recognizer works. */
-const problemPollMs = 5000;
-
-/** CaptionsSheet lets hosts and co-hosts switch automatic captions and manage the caption URL. */
+/** CaptionsSheet lets hosts and co-hosts switch automatic captions, choose translations and manage the caption URL. */
 export function CaptionsSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
   return (
     <Dialog title={text.captions.setUp} close={close}>
-      <Recognizer session={session} view={view} />
+      <Services session={session} view={view} />
       <CaptionURL session={session} view={view} />
     </Dialog>
   );
 }
 
-function Recognizer({ session, view }: { session: Session; view: View }): JSX.Element {
+function Services({ session, view }: { session: Session; view: View }): JSX.Element {
   const [setup, setSetup] = useState<Setup | null>(null);
   const [failure, setFailure] = useState("");
   const [busy, run] = useBusy();
-  const on = view.captions?.recognizer === true;
   useEffect(() => {
     let stale = false; // a response must not replace the result of a later change
-    const load = () =>
-      void session.api.send<Setup>("GET", "/captions/settings").then(
-        (loaded) => stale || setSetup(loaded),
-        (error: unknown) => setFailure(explain(error)),
-      );
-    if (!busy) load();
-    const timer = on && !busy ? setInterval(load, problemPollMs) : undefined;
-    return () => {
-      stale = true;
-      clearInterval(timer);
-    };
-  }, [session, on, busy]);
+    if (busy) return;
+    session.api.send<Setup>("GET", "/captions/settings").then(
+      (loaded) => stale || setSetup(loaded),
+      (error: unknown) => setFailure(explain(error)),
+    );
+    return () => void (stale = true);
+  }, [session, JSON.stringify(view.captions), busy]);
   if (!setup) return <p class="soft">{failure || text.captions.loading}</p>;
-  if (!setup.recognizerAvailable && !on) return <p class="soft">{text.captions.unavailable}</p>;
   const change = (patch: Partial<Setup>) => void run(async () => setSetup(await session.api.send<Setup>("PATCH", "/captions/settings", patch)));
+  return (
+    <>
+      <Recognizer view={view} setup={setup} busy={busy} change={change} />
+      <TranslationSetup
+        session={session}
+        view={view}
+        chosen={setup.translations ?? []}
+        available={setup.translationAvailable}
+        change={(translations) => change({ translations })}
+      />
+    </>
+  );
+}
+
+function Recognizer({ view, setup, busy, change }: { view: View; setup: Setup; busy: boolean; change: (patch: Partial<Setup>) => void }): JSX.Element {
+  const { recognizer: on = false, recognizerProblem: problem } = view.captions ?? {};
+  if (!setup.recognizerAvailable && !on) return <p class="soft">{text.captions.unavailable}</p>;
   const current = setup.language === "und" ? "" : setup.language;
   return (
     <>
@@ -68,7 +77,7 @@ function Recognizer({ session, view }: { session: Session; view: View }): JSX.El
         </span>
       </label>
       <p class="soft" role="status">
-        {on && setup.recognizerProblem && (setup.recognizerProblem === "waiting" ? text.captions.waitingForRecognizer : text.captions.recognizerFails)}
+        {problem && (problem === "waiting" ? text.captions.waitingForRecognizer : text.captions.recognizerFails)}
       </p>
       <label class="field">
         {text.captions.spoken}

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { matchLanguage } from "../../client/core/interpretation.ts";
+import { matchLanguage } from "../../client/core/language.ts";
 import { Problem } from "../../client/core/problem.ts";
 import type { Recorded } from "../../client/core/recorded.ts";
 import type { Session } from "../../client/room/session.ts";

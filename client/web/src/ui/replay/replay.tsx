@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { matchLanguage } from "../../client/core/interpretation.ts";
+import { matchLanguage } from "../../client/core/language.ts";
 import { linkOf } from "../../client/core/place.ts";
 import { lacksPassage, momentOf, passageOf, type Recorded } from "../../client/core/recorded.ts";
 import { hasChapters, placed, trimMin } from "../../client/core/timeline.ts";

@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { query, segment } from "../../client/core/calls.ts";
-import { directionOf, languageName } from "../../client/core/captions.ts";
+import { directionOf, languageName, pickLanguage } from "../../client/core/captions.ts";
 import { Problem } from "../../client/core/problem.ts";
 import type { Recorded } from "../../client/core/recorded.ts";
 import { current, retimed } from "../../client/core/timeline.ts";
@@ -10,7 +10,8 @@ import type { Transcript, TranscriptLine } from "../../client/core/transcript.ts
 import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/transcript.css";
-import { language, locale, text } from "../../text/text.ts";
+import { locale, text } from "../../text/text.ts";
+import { readerLanguages } from "../room/caption-settings.ts";
 import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useDraft } from "../shared/draft.ts";
 import { Confirmation } from "../shared/footers.tsx";
@@ -42,7 +43,7 @@ function useTranscript({ session, view, recorded }: Props, wanted: string): { tr
   const [transcript, setTranscript] = useState<Transcript | null>(null);
   const [failed, setFailed] = useState(false);
   const [revision, setRevision] = useState(0);
-  const [preferred] = useState(language); // fixed, so that a reload does not change the transcript's language
+  const [preferred] = useState(readerLanguages); // fixed, so that a reload does not change the transcript's language
   const reload = () => setRevision((n) => n + 1);
   useEffect(() => {
     let live = true;
@@ -53,9 +54,8 @@ function useTranscript({ session, view, recorded }: Props, wanted: string): { tr
       let failure = false;
       try {
         const first = await get(wanted).catch((error: unknown) => (missing(error) && wanted !== "" ? get("") : Promise.reject(error)));
-        // By default, prefer the page's language.
-        const own = (tag = "") => tag.split("-")[0] === preferred;
-        loaded = wanted === "" && !own(first.lang) && first.languages.some(own) ? await get(preferred) : first;
+        const best = wanted === "" && first.lang ? pickLanguage([...preferred, first.lang], first.languages) : "";
+        loaded = best !== "" && best !== first.lang ? await get(best) : first;
       } catch (error) {
         failure = !missing(error); // a recording need not have a transcript
       }

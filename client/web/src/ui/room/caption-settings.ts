@@ -1,5 +1,6 @@
 import { Store } from "../../client/core/store.ts";
 import { readJSON, store } from "../../client/room/storage.ts";
+import { locale } from "../../text/text.ts";
 
 const key = "rotunda.captions";
 
@@ -12,6 +13,7 @@ interface CaptionSettings {
   language: string; // "" until the user chooses one
   size: number; // one of sizes
   announce: boolean; // final lines go to screen readers
+  original: boolean; // translations are shown with their originals
 }
 
 export const captionSettings = new Store(load());
@@ -22,6 +24,11 @@ export function changeCaptionSettings(change: Partial<CaptionSettings>): void {
   store(key, JSON.stringify(captionSettings.value));
 }
 
+/** readerLanguages returns the languages that the user reads, best first. The page's language is last, because it may be only a fallback. */
+export function readerLanguages(): string[] {
+  return [...navigator.languages, locale];
+}
+
 function load(): CaptionSettings {
   const stored = readJSON<Partial<CaptionSettings>>(key);
   return {
@@ -29,5 +36,6 @@ function load(): CaptionSettings {
     language: typeof stored?.language === "string" ? stored.language : "",
     size: sizes.find((size) => size === stored?.size) ?? 1,
     announce: stored?.announce === true,
+    original: stored?.original === true,
   };
 }

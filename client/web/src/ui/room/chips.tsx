@@ -32,6 +32,7 @@ export function Chips(props: StatusProps): JSX.Element {
       <QuestionsChip {...props} />
       <PollChip {...props} />
       {props.view.interpretation && <LanguageChip {...props} />}
+      {moderates(props.session.role) && <CaptionProblemChip {...props} />}
       <RecognizerChip {...props} />
       <BotsChip {...props} />
     </>
@@ -73,6 +74,14 @@ function RecognizerChip(props: StatusProps): JSX.Element | null {
       onClick={() => props.open({ is: "recognizer" })}
     />
   ) : null;
+}
+
+/** CaptionProblemChip notifies hosts and co-hosts that the recognizer or the translation server fails. Their sheet has the details. */
+function CaptionProblemChip(props: StatusProps): JSX.Element | null {
+  const { recognizerProblem, failingTranslations } = props.view.captions ?? {};
+  const label = recognizerProblem ? text.captions.recognizerChip : failingTranslations ? text.captions.translationChip : "";
+  useDisclosure(props, label, label);
+  return label ? <Chip kind="caption-problem" icon={<Subtitles />} label={label} onClick={() => props.open({ is: "captions" })} /> : null;
 }
 
 function BotsChip(props: StatusProps): JSX.Element | null {
