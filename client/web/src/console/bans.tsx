@@ -5,6 +5,7 @@ import { marked } from "../text/marks.ts";
 import { none } from "./format.ts";
 import { FindUserDialog } from "./find-user.tsx";
 import { useSession } from "./hooks.ts";
+import { BanDialog } from "./moderate.tsx";
 import { usePages } from "./pages.tsx";
 import type { Column } from "./parts.tsx";
 import { ActionDialog, Empty, Loaded, Screen, Table, Time, User } from "./parts.tsx";
@@ -15,6 +16,7 @@ export function Bans(): JSX.Element {
   const [polled, more] = usePages("bans", (cursor) => api.bans(cursor));
   const [lifting, setLifting] = useState<Ban | null>(null);
   const [adding, setAdding] = useState(false);
+  const close = () => setAdding(false);
   const columns: Array<Column<Ban>> = [
     { name: "User", cell: (ban) => <User id={ban.user} name={ban.name} /> },
     { name: "Reason", kind: "text", cell: (ban) => <bdi>{ban.reason || none}</bdi> },
@@ -53,7 +55,7 @@ export function Bans(): JSX.Element {
         {more}
       </div>
       {lifting && <LiftDialog ban={lifting} close={() => setLifting(null)} />}
-      {adding && <FindUserDialog close={() => setAdding(false)} />}
+      {adding && <FindUserDialog title="Ban a user" verb="Ban" close={close} confirm={(chosen) => <BanDialog {...chosen} found close={close} />} />}
     </Screen>
   );
 }

@@ -3,7 +3,6 @@ import { useState } from "preact/hooks";
 import type { KnownUser } from "../client/core/operator.ts";
 import { marked } from "../text/marks.ts";
 import { useSession } from "./hooks.ts";
-import { BanDialog } from "./moderate.tsx";
 import { Badge, Dialog, Field, User } from "./parts.tsx";
 import { userSearch } from "./search.ts";
 import { explain } from "./session.ts";
@@ -11,13 +10,24 @@ import { explain } from "./session.ts";
 /** The syntax of a user ID. Many names have it too. */
 const userId = /^[\w.:-]{1,64}$/;
 
-/** FindUserDialog lets the operator choose the user to ban by name or by ID. */
-export function FindUserDialog({ close }: { close: () => void }): JSX.Element {
+/** Chosen is the operator's choice. unknown is set for an ID that the search did not find. */
+type Chosen = { user: KnownUser; unknown: boolean };
+
+interface Props {
+  title: string;
+  verb: "Ban" | "Appoint";
+  /** confirm returns the dialog that follows the choice. */
+  confirm: (chosen: Chosen) => JSX.Element;
+  close: () => void;
+}
+
+/** FindUserDialog lets the operator choose a user by name or by ID. */
+export function FindUserDialog({ title, verb, confirm, close }: Props): JSX.Element {
   const session = useSession();
   const [draft, setDraft] = useState("");
   const [result, setResult] = useState<{ text: string; users?: KnownUser[]; status: string }>();
-  const [chosen, choose] = useState<{ user: KnownUser; unknown: boolean }>();
-  if (chosen) return <BanDialog {...chosen} found close={close} />;
+  const [chosen, choose] = useState<Chosen>();
+  if (chosen) return confirm(chosen);
   const text = userSearch(draft);
   const find = async (event: Event) => {
     event.preventDefault();
@@ -35,7 +45,7 @@ export function FindUserDialog({ close }: { close: () => void }): JSX.Element {
   };
   const { users, status = "" } = result?.text === text ? result : {};
   return (
-    <Dialog title="Ban a user" close={close}>
+    <Dialog title={title} close={close}>
       <form class="form" onSubmit={(event) => void find(event)}>
         <Field label="Name or user ID" value={draft} change={setDraft} />
         <p class="soft" role="status">
@@ -44,7 +54,7 @@ export function FindUserDialog({ close }: { close: () => void }): JSX.Element {
         {users && users.length > 0 && (
           <ul class="found-users">
             {users.map((user) => (
-              <FoundUser key={user.user} user={user} choose={() => choose({ user, unknown: false })} />
+              <FoundUser key={user.user} user={user} verb={verb} choose={() => choose({ user, unknown: false })} />
             ))}
           </ul>
         )}
@@ -63,7 +73,7 @@ export function FindUserDialog({ close }: { close: () => void }): JSX.Element {
   );
 }
 
-function FoundUser({ user: { user, name, banned, roomTitle }, choose }: { user: KnownUser; choose: () => void }): JSX.Element {
+function FoundUser({ user: { user, name, banned, roomTitle }, verb, choose }: { user: KnownUser; verb: string; choose: () => void }): JSX.Element {
   const me = useSession().user.user;
   return (
     <li>
@@ -77,11 +87,12 @@ function FoundUser({ user: { user, name, banned, roomTitle }, choose }: { user: 
       </div>
       {banned ? (
         <Badge tone="bad">Banned</Badge>
-      ) : user === me ? (
+      ) : user === me && verb === "Ban" ? (
         <span class="soft">You cannot ban yourself.</span>
       ) : (
         <button type="button" class="plain slim" onClick={choose}>
-          Ban<span class="hidden"> {marked(`${name} ${user}`)}</span>…
+          {verb}
+          <span class="hidden"> {marked(`${name} ${user}`)}</span>…
         </button>
       )}
     </li>

@@ -15,6 +15,7 @@ import { User } from "./parts.tsx";
 import { Reports } from "./reports.tsx";
 import { Room } from "./room.tsx";
 import { Rooms } from "./rooms.tsx";
+import { Shows } from "./shows.tsx";
 import { System } from "./system.tsx";
 
 const meshIntervalMs = 3_000;
@@ -30,6 +31,7 @@ const sections = [
   },
   { path: "listening", name: "Listening", icon: "M4.5 15v-3a7.5 7.5 0 0 1 15 0v3M4.5 14h3v5.5h-3zM16.5 14h3v5.5h-3z" },
   { path: "rooms", name: "Rooms", icon: "M4 10.5v3M8 7.5v9M12 4.5v15M16 8.5v7M20 10.5v3" },
+  { path: "shows", name: "Shows", icon: "M4.5 6h15v13.5h-15zM4.5 10.5h15M8.5 4v4M15.5 4v4" },
   { path: "reports", name: "Reports", icon: "M6 20.5V4M6 4.5h11l-2.5 4 2.5 4H6" },
   { path: "bans", name: "Bans", icon: "M12 4a8 8 0 1 0 .01 0M6.4 6.4l11.2 11.2" },
   { path: "system", name: "System", icon: "M4.5 5h15v6h-15zM4.5 13h15v6h-15zM8 8h.01M8 16h.01" },
@@ -111,6 +113,8 @@ function screenOf(section: Section, detail: string, mesh: Polled<Mesh>): JSX.Ele
       return <ListeningScreen polled={mesh} code={detail} />;
     case "rooms":
       return detail ? <Room key={detail} id={detail} others={othersOf(mesh.data)} /> : <Rooms />;
+    case "shows":
+      return <Shows />;
     case "reports":
       return <Reports state={detail === "answered" ? "answered" : "open"} />;
     case "bans":

@@ -77,6 +77,7 @@ export interface RoomDetails {
   language?: string;
   startsAt?: string;
   repeat?: Pick<Repeat, "rule" | "timeZone">; // only for a new room
+  show?: string; // only for a new room
   askers?: string[];
   policy?: { requests?: Asking; turnSeconds?: number; quality?: AudioQuality; loudnessCeiling?: "on" | "off" } & AudiencePolicy;
   regions?: string[];

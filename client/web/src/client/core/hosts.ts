@@ -4,6 +4,7 @@ import { readProblem } from "./problem.ts";
 
 /** A host's profile and public rooms. */
 export interface Host extends Profile {
+  show?: boolean;
   live: Summary[];
   upcoming: Summary[];
   replays: Summary[];

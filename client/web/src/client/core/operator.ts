@@ -192,6 +192,8 @@ export type Recording = Schema<"StoredRecording">;
 
 export type AuditEntry = Schema<"AuditEntry">;
 
+export type ListedShow = Schema<"Show">;
+
 /** Page is one page of a list. next is the cursor of the following page, or "". */
 export interface Page<T> {
   items: T[];
@@ -270,6 +272,8 @@ export class OperatorApi {
     this.#callInRegion(report.room, "GET", `/reports/${segment(report.id)}/evidence/${segment(clip)}`);
   takeDown = (room: string, reason: string): Promise<void> => this.#callInRegion(room, "POST", `/rooms/${segment(room)}/takedown`, { reason });
   findUsers = (q: string): Promise<Schema<"UsersBody">> => this.#call("GET", `/users${query({ q })}`);
+  shows = (cursor: string): Promise<Page<ListedShow>> => this.#page(`/shows${query({ cursor })}`, "shows");
+  appoint = (show: string, user: string): Promise<void> => this.#call("PUT", `/shows/${segment(show)}/owners/${segment(user)}`);
   bans = (cursor: string): Promise<Page<Ban>> => this.#page(`/bans${query({ cursor })}`, "bans");
   ban = (user: string, reason: string, name = ""): Promise<void> => this.#call("PUT", `/bans/${segment(user)}`, { reason, ...(name && { name }) });
   unban = (user: string): Promise<void> => this.#call("DELETE", `/bans/${segment(user)}`);

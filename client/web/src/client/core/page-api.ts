@@ -70,9 +70,9 @@ export class PageApi extends Api {
     return this.request("PATCH", "/v1/profile", change);
   }
 
-  /** setAvatar uploads a picture; null deletes the current one. */
-  async setAvatar(picture: Blob | null): Promise<void> {
-    const path = "/v1/profile/avatar";
+  /** setAvatar uploads the user's picture, or a show's cover; null deletes the current one. */
+  async setAvatar(picture: Blob | null, show?: string): Promise<void> {
+    const path = show ? (`/v1/shows/${segment(show)}/avatar` as const) : "/v1/profile/avatar";
     const signal = AbortSignal.timeout(timeoutMs);
     if (picture === null) await this.ask("DELETE", path, { signal });
     else await this.ask("PUT", path, { body: picture, signal, headers: { "Content-Type": picture.type || "image/png" } });

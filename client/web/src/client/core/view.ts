@@ -129,6 +129,8 @@ export interface View {
   startedAt?: string | null;
   endedAt?: string | null;
   host: string;
+  show?: string; // the show that owns the room
+  showName?: string;
   standIn?: { for: string; role: "speaker" | "cohost" }; // set if the host only stands in for the owner; role is their earlier one
   home?: string;
   participants: Record<string, Participant>;

@@ -1,6 +1,6 @@
 import type { Api } from "../core/api.ts";
 import type { Call, Routes } from "../core/calls.ts";
-import { segment } from "../core/calls.ts";
+import { query, segment } from "../core/calls.ts";
 import { Problem } from "../core/problem.ts";
 import type { Interests } from "./storage.ts";
 
@@ -31,10 +31,10 @@ export class PushApi {
     return this.#following("GET", "/v1/following");
   }
 
-  /** followers returns the user's number of followers. A node counts a large audience over several requests. */
-  async followers(): Promise<number> {
-    const { count, incomplete } = await this.#api.request<{ count: number; incomplete?: boolean }>("GET", "/v1/followers");
-    return incomplete ? this.followers() : count;
+  /** followers returns the number of followers of the user, or of their show. A node counts a large audience over several requests. */
+  async followers(show?: string): Promise<number> {
+    const { count, incomplete } = await this.#api.request<{ count: number; incomplete?: boolean }>("GET", `/v1/followers${query({ show })}`);
+    return incomplete ? this.followers(show) : count;
   }
 
   setFollowed(host: string, followed: boolean): Promise<Following> {

@@ -23,6 +23,7 @@ import { NameField } from "../shared/name.tsx";
 import { LinkExpiry } from "./link-expiry.tsx";
 import { localTime, ownTimeZone, RepeatField, StartField } from "./schedule.tsx";
 import { RegionsField, useRegions } from "./regions.tsx";
+import { useOwnShows } from "../shared/own-shows.ts";
 
 /** copied returns the settings of an earlier room that the form does not show, combined with those that it does. */
 function copied(previous: View, details: RoomDetails): RoomDetails {
@@ -30,8 +31,9 @@ function copied(previous: View, details: RoomDetails): RoomDetails {
 }
 
 /** blankForm returns the fields of the form before the user changes them. */
-function blankForm({ clock, lastName }: App, previous: View | undefined) {
+function blankForm({ clock, lastName }: App, previous: View | undefined, show: string) {
   return {
+    show,
     name: lastName,
     draft: previous ? draftOf(previous) : ({ ...blank, language } as Draft),
     later: previous !== undefined,
@@ -43,10 +45,11 @@ function blankForm({ clock, lastName }: App, previous: View | undefined) {
   };
 }
 
-/** Create is the form that starts or schedules a room and then opens it. If previous is set, the form is prefilled from that room. */
-export function Create({ close, previous }: { close: () => void; previous?: View }): JSX.Element {
+/** Create is the form that starts or schedules a room and then opens it. If previous is set, the form is prefilled from that room. show preselects a show. */
+export function Create({ close, previous, show = previous?.show ?? "" }: { close: () => void; previous?: View; show?: string }): JSX.Element {
   const app = useApp();
-  const [form, change, discard] = useDraft(`room ${previous?.id}`, () => blankForm(app, previous));
+  const [form, change, discard] = useDraft(`room ${previous?.id} ${show}`, () => blankForm(app, previous, show));
+  const shows = useOwnShows();
   const { name, draft, later, soundCheck, at, rule, within } = form;
   const checks = soundCheck && !later; // the room is scheduled for now, and its backstage is opened
   const timeZone = ownTimeZone();
@@ -67,7 +70,7 @@ export function Create({ close, previous }: { close: () => void; previous?: View
       const key = visibility === "private" ? freshKey() : "";
       const admitted = previous?.admission && { members: previous.admission.members, signedIn: previous.admission.signedIn };
       const admission = { ...(visibility !== usual && visibility && { visibility }), ...(key !== "" && { admission: { ...admitted, key } }) };
-      const room = await app.api.createRoom({ ...details, ...schedule, ...admission, ...(within ? { regions: within } : {}) }).catch((error: unknown) => {
+      const room = await app.api.createRoom({ ...details, ...(form.show && { show: form.show }), ...schedule, ...admission, ...(within ? { regions: within } : {}) }).catch((error: unknown) => {
         if (!(error instanceof Problem) || !["log-unavailable", "outcome-unknown"].includes(error.slug)) throw error;
       });
       setUnavailable(!room); // this stays in the form, because the outage outlasts a note
@@ -105,6 +108,19 @@ export function Create({ close, previous }: { close: () => void; previous?: View
           {regions && <RegionsField regions={regions} chosen={within} choose={(within) => change({ within })} />}
         </DetailsFields>
         <NameField value={name} change={(name) => change({ name })} />
+        {(shows.length > 0 || form.show !== "") && (
+          <label class="field">
+            <span>{text.shows.show}</span>
+            <select value={form.show} onChange={(event) => change({ show: event.currentTarget.value })}>
+              <option value="">{text.shows.noShow}</option>
+              {shows.map((each) => (
+                <option key={each.user} value={each.user} translate={false}>
+                  {each.name}
+                </option>
+              ))}
+            </select>
+          </label>
+        )}
         {visibility && <VisibilityField value={visibility} change={(visibility) => change({ visibility })} />}
         <fieldset class="choice row">
           <legend>{text.create.begins}</legend>

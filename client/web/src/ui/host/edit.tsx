@@ -12,6 +12,7 @@ import { SubmitFooter } from "../shared/footers.tsx";
 import { useApp, useBusy } from "../shared/hooks.ts";
 import { changesOf, DetailsFields, draftOf } from "./details.tsx";
 import { localTime, SkipField, skippedBy, StartField } from "./schedule.tsx";
+import { actsFor } from "../shared/own-shows.ts";
 
 /** EditSheet changes the room's details, and the start time of a scheduled room. Unless it is expanded, it shows only the title at first. */
 export function EditSheet({ session, view, expanded, close }: { session: Session; view: View; expanded: boolean; close: () => void }): JSX.Element {
@@ -26,7 +27,7 @@ export function EditSheet({ session, view, expanded, close }: { session: Session
   const [busy, run] = useBusy();
   const scheduled = view.state === "scheduled";
   const change = changesOf(draft, opened);
-  const scopes = change.title === undefined ? [] : titleScopes(view, session.me);
+  const scopes = change.title === undefined ? [] : titleScopes(view, (owner) => actsFor(session.me, owner));
   const scope = scopes.find((each) => each === chosen) ?? scopes[0];
   if (scope && scope !== "series") change.titleScope = scope;
   const skipped = skippedBy(view, at, useApp().clock.now);

@@ -14,6 +14,7 @@ import { RecoveryOffer } from "../settings/recovery.tsx";
 import { LinkExpiry } from "./link-expiry.tsx";
 import { ReturnLink } from "./return-link.tsx";
 import { useSoundCheck } from "./start.tsx";
+import { actsFor } from "../shared/own-shows.ts";
 
 /** Upcoming says how often a scheduled room repeats. It shows its host the panel for preparing it, and offers a reminder to those who have not joined. */
 export function Upcoming({ session, view, open }: StatusProps): JSX.Element {
@@ -83,7 +84,7 @@ function RecordSwitch({ session, view }: { session: Session; view: View }): JSX.
   const [busy, run] = useBusy();
   const on = view.recording?.on === true;
   const later = view.seriesRecorded === true;
-  const ownsSeries = view.repeat !== undefined && view.repeat.host === session.me;
+  const ownsSeries = actsFor(session.me, view.repeat?.host);
   const toggle = async () => {
     await session.api.setRecorded(!on);
     if (ownsSeries && !on && !later) await session.api.recordSeries(true);

@@ -15,6 +15,7 @@ import { Cross } from "../shared/icons.tsx";
 import { Timer } from "../shared/menu-icons.tsx";
 import { MenuItem } from "../shared/menu-item.tsx";
 import { Options } from "../shared/options.tsx";
+import { actsFor } from "../shared/own-shows.ts";
 
 /** How far ahead a room can be scheduled. Nodes allow two years. */
 const leadMaxMs = 729 * 86_400_000;
@@ -98,7 +99,7 @@ export function ScheduleSheet({ session, view, close }: { session: Session; view
   const [all, setAll] = useState(false);
   const [busy, run] = useBusy();
   const timeZone = repeat?.timeZone ?? ownTimeZone();
-  const owns = !repeat || repeat.host === session.me;
+  const owns = !repeat || actsFor(session.me, repeat.host);
   const skipped = skippedBy(view, at, useApp().clock.now);
   const restarts = rule !== (repeat?.rule ?? "") || all; // the earlier schedule ends anyway
   const save = async () => {
@@ -177,7 +178,7 @@ function CancelChoices({ session, close }: { session: Session; close: () => void
         <button type="button" class="danger" disabled={busy} onClick={() => cancel(false)}>
           {repeat ? text.schedule.skipSure : text.host.cancelSure}
         </button>
-        {repeat && repeat.host === session.me && (
+        {actsFor(session.me, repeat?.host) && (
           <button type="button" class="plain danger-words" disabled={busy} onClick={() => cancel(true)}>
             {text.schedule.cancelAll}
           </button>

@@ -8,6 +8,7 @@ import { CalendarLink } from "../shared/calendar.tsx";
 import { useApp, useNow, useStore } from "../shared/hooks.ts";
 import { Lock, Play } from "../shared/icons.tsx";
 import { Waiting } from "../shared/wait.tsx";
+import { actsFor } from "../shared/own-shows.ts";
 
 /** RoomLink makes the whole card one real link, so that screen readers, new tabs and long-press sharing work. */
 function RoomLink({ room, children }: { room: string; children: ComponentChildren }): JSX.Element {
@@ -27,19 +28,19 @@ function RoomLink({ room, children }: { room: string; children: ComponentChildre
 /** LiveCard shows a live room. */
 export function LiveCard({ room }: { room: Summary }): JSX.Element {
   const now = useNow(30_000);
-  const host = room.hostName || text.name.unnamed;
+  const host = (room.show ? room.showName : room.hostName) || text.name.unnamed;
   const since = ago(room.startedAt, now);
   const others = (room.speakers ?? 1) - 1;
   const { listeners = 0, faces = [] } = room;
   return (
     <RoomLink room={room.id}>
       <span class="on-air">
-        <Avatar user={room.host} name={host} />
+        <Avatar user={room.show ?? room.host} name={host} />
       </span>
       <span class="card-words">
         <bdi class="card-title">{room.title}</bdi>
         <span class="soft">
-          {others > 0 ? text.lobby.with({ host, n: others }) : <bdi translate={false}>{host}</bdi>}
+          {others > 0 && !room.show ? text.lobby.with({ host, n: others }) : <bdi translate={false}>{host}</bdi>}
           {since && ` · ${text.lobby.since({ ago: since })}`}
           {room.visibility && ` · ${text.admission[room.visibility]}`}
         </span>
@@ -68,11 +69,11 @@ export function LiveCard({ room }: { room: Summary }): JSX.Element {
 /** ComingCard shows a scheduled room. */
 export function ComingCard({ room }: { room: Summary }): JSX.Element {
   const now = useNow(30_000);
-  const host = room.hostName || text.name.unnamed;
+  const host = (room.show ? room.showName : room.hostName) || text.name.unnamed;
   return (
     <>
       <RoomLink room={room.id}>
-        <Avatar user={room.host} name={host} />
+        <Avatar user={room.show ?? room.host} name={host} />
         <span class="card-words">
           <bdi class="card-title">{room.title}</bdi>
           <span>{when(room.startsAt, now)}</span>
@@ -108,14 +109,14 @@ function ReplayCard({ room }: { room: Summary }): JSX.Element {
 function PastCard({ room }: { room: Summary }): JSX.Element {
   const now = useNow(30_000);
   const { identity } = useStore(useApp().state);
-  if (room.replay || (room.recorded && identity?.user === (room.recordingOwner ?? room.host))) return <ReplayCard room={room} />;
+  if (room.replay || (room.recorded && actsFor(identity?.user, room.show ?? room.recordingOwner ?? room.host))) return <ReplayCard room={room} />;
   return <EndedCard room={room} status={room.cancelled ? text.schedule.cancelled : text.lobby.endedAgo({ ago: ago(room.endedAt, now) })} />;
 }
 
-/** EndedCard credits the owner of a replay that others can play, and otherwise the last host. */
+/** EndedCard credits the room's show, or the owner of a replay that others can play, and otherwise the last host. */
 function EndedCard({ room, status, children }: { room: Summary; status: string; children?: ComponentChildren }): JSX.Element {
-  const owner = room.recordingPrivate ? undefined : room.recordingOwner;
-  const host = (owner ? room.recordingOwnerName : room.hostName) || text.name.unnamed;
+  const owner = room.show ?? (room.recordingPrivate ? undefined : room.recordingOwner);
+  const host = (owner ? (room.showName ?? room.recordingOwnerName) : room.hostName) || text.name.unnamed;
   return (
     <RoomLink room={room.id}>
       <Avatar user={owner ?? room.host} name={host} />

@@ -25,11 +25,15 @@ import { useShareOrigin } from "../shared/links.ts";
 import { ReportButton } from "../room/report.tsx";
 import { Link, QR } from "../room/share.tsx";
 import { PodcastSettings } from "./podcast-settings.tsx";
+import { Create } from "../host/create.tsx";
+import { actsFor, useOwnShows } from "../shared/own-shows.ts";
+import { JoinSheet } from "../shows/join.tsx";
+import { ManageSheet } from "../shows/manage.tsx";
 
 /** How often a visible page is reloaded, so that a room appears when it starts. */
 const refreshMs = 15_000;
 
-type Sheet = "share" | "calendar" | "podcast" | "profile";
+type Sheet = "share" | "calendar" | "podcast" | "profile" | "manage" | "create";
 
 /** useHost polls a host's page. host is undefined until it has loaded, and null if the user has no public rooms. */
 function useHost(segment: Segment): { host: Host | null | undefined; failed: boolean; reload: () => void } {
@@ -64,9 +68,11 @@ export function HostPage({ segment }: { segment: Segment }): JSX.Element {
   const { host, failed, reload } = useHost(segment);
   const [sheet, open] = useState<Sheet | null>(null);
   const close = () => {
-    if (sheet === "profile") reload();
+    if (sheet === "profile" || sheet === "manage") reload();
     open(null);
   };
+  const show = useOwnShows(host?.show && host).find(({ user }) => user === host?.user); // it loads with each poll
+  const own = actsFor(useStore(app.state).identity?.user, host?.user);
   const name = host?.name || app.names.get(host?.user ?? "") || text.roles.host; // without a profile or a listed room, the node has no name
   useTitle(host ? `${name} · ${text.product}` : text.product);
   const link = hostLinkOf(origin, host?.user ?? "");
@@ -96,10 +102,10 @@ export function HostPage({ segment }: { segment: Segment }): JSX.Element {
         )}
         {host === undefined && <h1 class={failed ? "hidden" : "host-loading soft"}>{text.hostPage.loading}</h1>}
         {host === null && <NoRooms user={segment} />}
-        {host && <Content host={host} name={name} open={open} />}
+        {host && <Content host={host} name={name} own={own} open={open} />}
       </main>
       <footer class="foot">
-        {host && app.state.value.identity?.user !== host.user && (
+        {host && !own && (
           <ReportButton title={text.report.page} subject={host.user} report={(body) => app.api.request("POST", `/v1/hosts/${segment}/reports`, body)} />
         )}
         <LanguageChoice />
@@ -114,29 +120,36 @@ export function HostPage({ segment }: { segment: Segment }): JSX.Element {
         </Dialog>
       )}
       {host && sheet === "calendar" && (
-        <FeedSheet title={text.hostPage.calendar} lead={text.hostPage.calendarLead} url={origin + host.calendar} calendar close={close} />
+        <FeedSheet title={text.hostPage.calendar} lead={host.show ? text.shows.calendarLead : text.hostPage.calendarLead} url={origin + host.calendar} calendar close={close} />
       )}
       {host?.podcast && sheet === "podcast" && (
         <FeedSheet title={text.hostPage.podcast} lead={text.hostPage.podcastLead} url={origin + host.podcast} close={close}>
-          {app.state.value.identity?.user === host.user && <PodcastSettings withoutMP3={host.podcastFormat === "opus"} />}
+          {own && show?.role !== "host" && <PodcastSettings show={show} withoutMP3={host.podcastFormat === "opus"} />}
         </FeedSheet>
       )}
+      {show && sheet === "manage" && <ManageSheet show={show} close={close} />}
+      {show && sheet === "create" && <Create show={show.user} close={close} />}
+      {host?.show && <JoinSheet show={host.user} title={name} member={own} />}
       {sheet === "profile" && <ProfileSheet close={close} />}
     </div>
   );
 }
 
-function Content({ host, name, open }: { host: Host; name: string; open: (sheet: Sheet) => void }): JSX.Element {
-  const own = useStore(useApp().state).identity?.user === host.user;
+function Content({ host, name, own, open }: { host: Host; name: string; own: boolean; open: (sheet: Sheet) => void }): JSX.Element {
   return (
     <>
       <Head profile={host} name={name}>
-        {own && <FollowerCount />}
+        {own && <FollowerCount show={host.show ? host.user : undefined} />}
         <div class="actions start">
+          {own && host.show && (
+            <button type="button" class="primary" onClick={() => open("create")}>
+              {text.create.title}
+            </button>
+          )}
           {own && (
-            <button type="button" class="plain" onClick={() => open("profile")}>
+            <button type="button" class="plain" onClick={() => open(host.show ? "manage" : "profile")}>
               <Pencil />
-              {text.hostPage.edit}
+              {host.show ? text.shows.manage : text.hostPage.edit}
             </button>
           )}
           <button type="button" class="plain" onClick={() => open("calendar")}>
@@ -154,7 +167,7 @@ function Content({ host, name, open }: { host: Host; name: string; open: (sheet:
       <Rooms title={text.lobby.live} rooms={host.live} />
       <Rooms title={text.lobby.upcoming} rooms={host.upcoming} />
       <Rooms title={text.hostPage.replays} rooms={host.replays} />
-      {host.live.length + host.upcoming.length + host.replays.length === 0 && <Empty lead={own ? text.hostPage.emptyOwn : text.hostPage.emptyLead} />}
+      {host.live.length + host.upcoming.length + host.replays.length === 0 && <Empty lead={host.show ? text.shows.emptyLead : own ? text.hostPage.emptyOwn : text.hostPage.emptyLead} />}
     </>
   );
 }

@@ -10,6 +10,7 @@ import { FollowerCount } from "./followers.tsx";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { ListStatus, More, type Rooms, useRooms } from "./room-list.tsx";
 import { useInvited } from "./invited.ts";
+import { useOwnShows } from "../shared/own-shows.ts";
 
 /** The text of an empty state. */
 interface EmptyText {
@@ -53,6 +54,7 @@ function InvitedRooms({ empty }: { empty: EmptyText }): JSX.Element {
 
 function OwnRooms({ user, empty }: { user: string; empty: EmptyText }): JSX.Element {
   const own = useRooms((lobby) => lobby.mine(user), 1);
+  useOwnShows(own.rooms?.some(({ show }) => show)); // their recordings are the user's too
   const invited = useInvited(user).filter(({ id }) => !own.rooms?.some((room) => room.id === id));
   const rooms = { ...own, rooms: own.rooms && [...own.rooms, ...invited], total: own.total + invited.length };
   return <Agenda rooms={rooms} past={text.lists.past} empty={empty} head={<FollowerCount key={user} min={1} />} />;

@@ -1,6 +1,8 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { OwnProfile } from "../../client/core/api.ts";
+import type { Show, ShowEdit } from "../../client/core/shows.ts";
+import { ShowApi } from "../../client/core/shows.ts";
 import { locale, text } from "../../text/text.ts";
 import { CheckField } from "../shared/check-field.tsx";
 import { useDraft } from "../shared/draft.ts";
@@ -30,19 +32,20 @@ const categories = {
   film: "TV & Film",
 };
 
-/** PodcastSettings edits what the user's feed says to podcast directories. withoutMP3 means that they would refuse its audio. */
-export function PodcastSettings({ withoutMP3 }: { withoutMP3: boolean }): JSX.Element | null {
+/** PodcastSettings edits what the feed of the user or their show says to podcast directories. withoutMP3 means that they would refuse its audio. */
+export function PodcastSettings({ show, withoutMP3 }: { show: Show | undefined; withoutMP3: boolean }): JSX.Element | null {
   const app = useApp();
-  const [profile, setProfile] = useState<OwnProfile | null>(null);
-  const [edits, change, discard] = useDraft<Partial<OwnProfile>>("podcast", () => ({}));
+  const [profile, setProfile] = useState<OwnProfile | Show | null>(show ?? null);
+  const [edits, change, discard] = useDraft<Partial<OwnProfile>>(`podcast ${show?.user}`, () => ({}));
   const [busy, run] = useBusy();
-  useEffect(() => void app.attempt(async () => setProfile(await app.api.profile())), []);
+  useEffect(() => void (show ?? app.attempt(async () => setProfile(await app.api.profile()))), []);
+  const save = (fields: ShowEdit) => (show ? new ShowApi(app.api, show.user).edit(fields) : app.api.editProfile(fields));
   if (profile === null) return null;
   const { podcastEmail = "", podcastCategory, podcastExplicit } = { ...profile, ...edits };
   const submit = (event: Event) => {
     event.preventDefault();
     void run(async () => {
-      setProfile(await app.api.editProfile({ podcastEmail, podcastCategory, podcastExplicit }));
+      setProfile(await save({ podcastEmail, podcastCategory, podcastExplicit }));
       discard();
       app.note(text.replay.saved);
     });

@@ -16,8 +16,9 @@ export { AttendanceDownload } from "./attendance.tsx";
 export { EndedQuestions } from "../questions/entry.tsx";
 export { NextRoom, ScheduleNext } from "./schedule-next.tsx";
 
-/** credited returns the owner of a replay that others can play, and otherwise the last host. */
-function credited({ host, participants, recording }: View): { user: string; name: string | undefined } {
+/** credited returns the room's show, or the owner of a replay that others can play, and otherwise the last host. */
+function credited({ show, showName, host, participants, recording }: View): { user: string; name: string | undefined } {
+  if (show) return { user: show, name: showName };
   const user = (recording?.access !== "private" && recording?.owner) || host;
   return { user, name: user === host ? participants[host]?.name : recording?.ownerName };
 }

@@ -6,7 +6,8 @@ import type { Session } from "../../client/room/session.ts";
 import { text, when } from "../../text/text.ts";
 import { Farewell } from "../shared/farewell.tsx";
 import { useLater } from "../shared/hooks.ts";
-import { admits, ownerOf } from "../shared/ownership.ts";
+import { admits, ownerOf, ownsRoom } from "../shared/ownership.ts";
+import { actsFor } from "../shared/own-shows.ts";
 
 /** Ended is the screen of an ended room. If the user may play its recording, it is the replay page. The host also sees a summary and can erase the room. */
 export function Ended({ session, view }: { session: Session; view: View }): JSX.Element {
@@ -15,17 +16,17 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   const last = useRef(recording);
   last.current = recording ?? last.current;
   const deleted = deletedHere || (!recording && last.current !== undefined);
-  const owns = (last.current?.owner ?? ownerOf(view)) === session.me;
+  const owns = actsFor(session.me, last.current?.owner ?? ownerOf(view));
   const playable = recording && !deleted && (recording.access !== "private" || owns);
   const offered = useEver(playable === true);
   const speaks = useEver(recording?.agreed.includes(session.me ?? "") === true) && !deleted; // Voice also confirms a withdrawal
   const changes = recording !== undefined || admits(session, view);
   useEffect(() => (changes ? session.followEnded() : undefined), [session, changes]);
   const replay = useLater(playable === true, () => import("./replay.tsx"));
-  const revision = JSON.stringify([session.me, recording]);
+  const revision = JSON.stringify([session.me, owns, recording]);
   const index = useMemo(() => (playable && !replay ? session.api.recorded().catch(() => undefined) : undefined), [revision]); // loads with the code
-  const cohosted = ownerOf(view) !== session.me && moderates(session.role);
-  const summary = useLater(ownerOf(view) === session.me || cohosted, () => import("./summary.tsx"));
+  const cohosted = !ownsRoom(session, view) && moderates(session.role);
+  const summary = useLater(ownsRoom(session, view) || cohosted, () => import("./summary.tsx"));
   const next = useLater(false, () => import("./ended-next.tsx"));
   const reason = view.operatorEnd?.reason ?? "";
   const actions = (
@@ -35,13 +36,13 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
       {next && !playable && !view.operatorEnd && <next.ScheduleNext view={view} />}
       {next && !playable && <next.EndedShare session={session} view={view} />}
       {recording && !playable && !offered && !deleted && <p class="soft">{text.recording.notShared}</p>}
-      {ownerOf(view) === session.me && !view.cancelled && summary && <summary.RoomSummary session={session} view={view} />}
+      {ownsRoom(session, view) && !view.cancelled && summary && <summary.RoomSummary session={session} view={view} />}
       {cohosted && !view.cancelled && summary && <summary.CohostSummary view={view} />}
       {next && <next.AttendanceDownload session={session} view={view} />}
       {next && <next.EndedQuestions session={session} view={view} />}
       {deleted && (owns || !offered) && <p class="soft">{text.recording.dropped}</p>}
       {!playable && speaks && <Voice session={session} room={view.id} />}
-      {!playable && ownerOf(view) === session.me && summary && <summary.Erase session={session} />}
+      {!playable && ownsRoom(session, view) && summary && <summary.Erase session={session} />}
     </>
   );
   if (view.operatorEnd && !playable) return <Farewell title={text.gone.operator} lead={view.title} reason={reason} below={actions} />;

@@ -28,7 +28,7 @@ import { Chapters, Links, ReplayStage, Turns } from "./parts.tsx";
 import { ReplayPlayer } from "./controls.tsx";
 import { useRoomLink } from "../shared/links.ts";
 import { TranscriptPanel } from "./transcript.tsx";
-import { admits, ownerOf } from "../shared/ownership.ts";
+import { admits, ownsRoom } from "../shared/ownership.ts";
 import { ReportButton } from "../room/report.tsx";
 import { Withdraw } from "../room/withdraw.tsx";
 import { DeleteSheet, type Deletion } from "./delete.tsx";
@@ -70,7 +70,7 @@ export function Replay({ session, view, index, owns, speaks, deleted, children }
       }),
   };
   const retry = () => void run(reload);
-  const erases = ownerOf(view) === session.me;
+  const erases = ownsRoom(session, view);
   const choices = (["voice", "recording", "room"] as const).filter((each) => ({ voice: speaks && !withdrawn, recording: owns, room: erases })[each]);
   const afterDeletion = (what: Deletion) => {
     open(null);

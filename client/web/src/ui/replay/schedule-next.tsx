@@ -10,6 +10,7 @@ import { Create } from "../host/create.tsx";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { Calendar } from "../shared/icons.tsx";
 import { followsLive, occupied } from "../shared/live-link.ts";
+import { actsFor } from "../shared/own-shows.ts";
 
 /** The first and the longest pause between requests while the next occurrence is being created, in milliseconds. */
 const retryMinMs = 500;
@@ -85,7 +86,7 @@ export function ScheduleNext({ view }: { view: View }): JSX.Element | null {
   const [creating, setCreating] = useState(false);
   if (found?.next) return <NextLink next={found.next} />;
   if (found?.pending) return <p class="soft">{text.schedule.pending}</p>;
-  if (!found || identity?.user !== view.host) return null;
+  if (!found || !actsFor(identity?.user, view.show ?? view.host)) return null;
   return (
     <>
       <button type="button" class="plain" onClick={() => setCreating(true)}>

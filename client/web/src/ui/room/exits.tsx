@@ -10,6 +10,7 @@ import { Steps, Stop } from "../shared/icons.tsx";
 import { stepDown } from "./step-down.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import type { StatusProps } from "./sheets.ts";
+import { actsFor } from "../shared/own-shows.ts";
 
 /** Exits holds the actions that must not be triggered by accident: leaving the stage and, for the host, ending the room. */
 export function Exits({ session, view, open }: StatusProps): JSX.Element | null {
@@ -59,7 +60,7 @@ export function EndSheet({ session, view, open }: StatusProps): JSX.Element {
   const close = () => open(null);
   if (sending) return <Handoff session={session} room={view.id} close={close} />;
   const { recording, locked, visibility } = view;
-  const undecided = recording && !recording.access && (recording.owner ?? view.host) === session.me && visibility !== "private";
+  const undecided = recording && !recording.access && actsFor(session.me, recording.owner ?? view.host) && visibility !== "private";
   const withheld = locked || ((view.wasPublic === true || visibility !== "unlisted") && !recording?.shared);
   return (
     <Dialog title={text.room.endTitle} close={close}>

@@ -74,7 +74,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
   const reporting = !self && identifiable(session) && <MenuItem icon={<Flag />} label={text.person.report} onClick={report} />;
   const personal = (
     <>
-      {follow && <FollowButton host={person.user} name={person.name} speaker={role !== "host"} plain />}
+      {follow && <FollowButton host={person.user} name={person.name} speaker={role !== "host" || view.show !== undefined} plain />}
       {joined && !self && onStage(role) && setsVolume() && <Loudness session={session} user={person.user} />}
     </>
   );
@@ -99,7 +99,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
             </p>
           )}
           {warnings > 0 && <p class="soft">{text.person.warned({ n: warnings })}</p>}
-          {linked && role === "host" && <HostLink user={person.user}>{text.hostPage.view}</HostLink>}
+          {linked && role === "host" && <HostLink user={view.show ?? person.user}>{text.hostPage.view}</HostLink>}
         </div>
       </div>
       {commands && (

@@ -22,6 +22,7 @@ import { Farewell } from "../shared/farewell.tsx";
 import { prefetching, useApp, useBack, useLater, useMedia, useNow, useStore, useTitle } from "../shared/hooks.ts";
 import { HostLink, useHostPage } from "../shared/host-link.tsx";
 import { Back, More, Pencil, Share } from "../shared/icons.tsx";
+import { actsFor, useOwnShows } from "../shared/own-shows.ts";
 import { lastingRole } from "../shared/ownership.ts";
 import type { Sheets } from "./menu.tsx";
 import { guardMicrophone } from "./microphone-guard.ts";
@@ -87,6 +88,7 @@ export function Room({ room }: { room: string }): JSX.Element {
   useEffect(() => {
     if (settled) prefetching.set({ on: true });
   }, [settled]);
+  useOwnShows(view?.show && view.state);
   useEnterCreated(session, view);
   useLiftedBan(room, gone === "banned");
   useAnnouncedPhase(session);
@@ -214,6 +216,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
             <Facts view={view} knowsQueue={runs || place(view, session.me) === view.queue?.waiting} />
             {view.description && <About words={view.description} />}
           </div>
+          {lastingRole(session) !== "host" && actsFor(session.me, view.show) && <Team session={session} view={view} open={open} />}
           {view.state === "scheduled" && <Upcoming session={session} view={view} open={open} />}
           {view.rotation && <Turn session={session} view={view} />}
           {(view.questions?.current ?? view.poll) && <Spotlight session={session} view={view} />}
@@ -236,6 +239,12 @@ function Upcoming(props: StatusProps): JSX.Element | null {
   return part && <part.Upcoming {...props} />;
 }
 
+/** Team loads the actions of a member of the show's team. */
+function Team(props: StatusProps): JSX.Element | null {
+  const part = useLater(true, () => import("../shows/room-team.tsx"));
+  return part && <part.TeamActions {...props} />;
+}
+
 /** Turn loads the timer of a room with turns. */
 function Turn(props: { session: Session; view: View }): JSX.Element | null {
   const part = useLater(true, () => import("./chips.tsx"));
@@ -253,11 +262,13 @@ function Facts({ view, knowsQueue }: { view: View; knowsQueue: boolean }): JSX.E
   const now = useNow(20_000);
   const host = view.participants[view.host]?.name;
   const hostedBy = host !== undefined && <bdi>{text.room.hostedBy({ host })}</bdi>;
+  const owner = view.show ? <bdi translate={false}>{view.showName}</bdi> : hostedBy;
   const linked = useHostPage(view);
   return (
     <>
       <p class="facts soft">
-        {hostedBy && (linked ? <HostLink user={view.host} class="soft">{hostedBy}</HostLink> : hostedBy)}
+        {owner && (linked ? <HostLink user={view.show ?? view.host} class="soft">{owner}</HostLink> : owner)}
+        {view.show && hostedBy}
         {view.state === "scheduled" && view.startsAt && <span>{text.room.begins({ when: when(view.startsAt, now) })}</span>}
         {view.regions && view.regions.length > 0 && <span>{text.room.kept({ regions: list(view.regions) })}</span>}
         {view.visibility && view.visibility !== "public" && <span>{text.admission[view.visibility]}</span>}

@@ -13,6 +13,7 @@ import { useApp, useBusy, useCopy, useNow } from "../shared/hooks.ts";
 import { Copy } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/links.ts";
 import { QR } from "../room/share.tsx";
+import { useOwnShows } from "../shared/own-shows.ts";
 import { isOwnGuest, validToken, withCookies } from "./guest.ts";
 import { hasSavedLink, markUnsaved, RecoverySheet } from "./recovery.tsx";
 
@@ -151,6 +152,7 @@ function GuestSignOut({ close }: { close: () => void }): JSX.Element {
 export function DeleteProfileSheet({ close }: { close: () => void }): JSX.Element {
   const app = useApp();
   const [busy, run] = useBusy();
+  const shows = useOwnShows();
   const remove = async () => {
     await app.api.request("DELETE", "/v1/profile");
     await signOut().catch(() => undefined); // the cookie's token is already revoked
@@ -163,6 +165,7 @@ export function DeleteProfileSheet({ close }: { close: () => void }): JSX.Elemen
     <Dialog title={text.profile.deleteTitle} close={close}>
       <p>{text.profile.deleteLead}</p>
       <p class="soft">{text.profile.deleteStays}</p>
+      {shows.length > 0 && <p class="soft">{text.shows.afterDeletion}</p>}
       <ConfirmFooter danger busy={busy} label={text.gone.eraseConfirm} confirm={() => void run(remove)} cancel={close} />
     </Dialog>
   );

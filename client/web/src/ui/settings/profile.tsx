@@ -1,8 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { OwnProfile } from "../../client/core/api.ts";
-import { isHeic } from "../../client/core/picture.ts";
-import { Said } from "../../client/core/problem.ts";
 import { text } from "../../text/text.ts";
 import { Avatar } from "../shared/avatar.tsx";
 import { CheckField } from "../shared/check-field.tsx";
@@ -15,14 +13,12 @@ import { HostLink } from "../shared/host-link.tsx";
 import { nameMax } from "../shared/name.tsx";
 import { isOwnGuest } from "./guest.ts";
 import { RecoverySheet } from "./recovery.tsx";
+import { squareOf } from "./square.ts";
+import { useOwnShows } from "../shared/own-shows.ts";
+import { EditShowSheet } from "../shows/edit.tsx";
 import "../../style/profile.css";
 
-/** Side of the square that is uploaded, in pixels: as large as the node keeps it. */
-const pictureSide = 256;
-/** The side of the largest square canvas on iOS. */
-const canvasSideMax = 4096;
-
-const sheets = { transfer: TransferSheet, recovery: RecoverySheet, "sign-out": SignOutSheet, delete: DeleteProfileSheet };
+const sheets = { show: EditShowSheet, transfer: TransferSheet, recovery: RecoverySheet, "sign-out": SignOutSheet, delete: DeleteProfileSheet };
 
 /** ProfileSheet is what others see of this person. fixed is set while a room keeps showing the earlier name and picture. */
 export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close: () => void }): JSX.Element {
@@ -34,6 +30,8 @@ export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close:
   const { identity } = useStore(app.state);
   const [sheet, open] = useState<keyof typeof sheets | null>(null);
   const [busy, run] = useBusy();
+  const inLobby = location.pathname === "/";
+  const shows = useOwnShows(inLobby);
   useEffect(() => {
     void app.attempt(async () => setProfile(await app.api.profile())).then((done) => setFailed(!done));
   }, []);
@@ -111,10 +109,20 @@ export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close:
         </form>
       )}
       <div class="stack">
-        {profile && location.pathname === "/" && (
-          <HostLink user={profile.user} class="plain own-page">
-            {text.hostPage.own}
-          </HostLink>
+        {profile && inLobby && (
+          <>
+            <HostLink user={profile.user} class="plain own-page">
+              {text.hostPage.own}
+            </HostLink>
+            {shows.map(({ user, name }) => (
+              <HostLink key={user} user={user} class="plain own-page">
+                <bdi translate={false}>{name}</bdi>
+              </HostLink>
+            ))}
+            <button type="button" class="plain" onClick={() => open("show")}>
+              {text.shows.create}
+            </button>
+          </>
         )}
         {profile && guest && (
           <>
@@ -139,32 +147,4 @@ export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close:
       </div>
     </Dialog>
   );
-}
-
-/** squareOf is the middle of a picture as the node wants it: a photograph of a telephone would be too large to send. */
-async function squareOf(file: File): Promise<Blob> {
-  const bitmap = await createImageBitmap(file).catch(async () => {
-    const beginning = new Uint8Array(await file.slice(0, 12).arrayBuffer());
-    throw new Said(isHeic(beginning) ? text.profile.heic : text.profile.notAPicture);
-  });
-  const side = Math.min(bitmap.width, bitmap.height);
-  // A browser may sample only 2 × 2 pixels for each one that it draws, which turns fine stripes into bands. Each step therefore only halves the size.
-  let size = pictureSide;
-  while (2 * size < side && size < canvasSideMax) size *= 2;
-  let canvas = scaled(bitmap, side, size);
-  bitmap.close();
-  for (; size > pictureSide; size /= 2) canvas = scaled(canvas, size, size / 2);
-  return new Promise((resolve, reject) => canvas.toBlob((blob) => (blob ? resolve(blob) : reject(new Said(text.profile.notAPicture))), "image/jpeg", 0.9));
-}
-
-/** scaled draws the square in the middle of an image at another size. */
-function scaled(image: ImageBitmap | HTMLCanvasElement, side: number, size: number): HTMLCanvasElement {
-  const canvas = document.createElement("canvas");
-  canvas.width = canvas.height = size;
-  const context = canvas.getContext("2d");
-  if (!context) return canvas;
-  context.fillStyle = "white"; // behind a logo with a transparent ground
-  context.fillRect(0, 0, size, size);
-  context.drawImage(image, (image.width - side) / 2, (image.height - side) / 2, side, side, 0, 0, size, size);
-  return canvas;
 }
