@@ -137,16 +137,6 @@ func (s *weeklyShow) join(p *page, invitation string) {
 	p.until("no longer shows the key", `location.hash === ""`, e2e.Patience)
 }
 
-// speaksOnRecord unmutes a user on stage, who consents to the recording if the page asks.
-func (p *page) speaksOnRecord() {
-	p.t.Helper()
-	p.until("is on stage", `document.querySelector(".dock .mic-button") !== null`, e2e.Patience)
-	if strings.Contains(p.textNow(), "Yes, record me") {
-		p.press("Yes, record me")
-	}
-	p.speaksUp()
-}
-
 // week runs one episode and publishes it. cohost may be nil. reader has the embedded player open.
 func (s *weeklyShow) week(host, cohost, reader *page) {
 	room := s.next
@@ -161,14 +151,19 @@ func (s *weeklyShow) week(host, cohost, reader *page) {
 	host.press("Start room")
 	host.press("Start now")
 	host.until("is live", phase("live"), e2e.Patience)
-	host.speaksOnRecord()
+	host.until("is alone on stage", `document.querySelectorAll(".people .person").length === 1`, e2e.Patience)
+	if len(s.episodes) > 0 { // the founder consented to week 1 when she turned its recording on
+		host.press("Yes, record me")
+	}
+	host.speaksUp()
 	speakers := 1
 	if cohost != nil {
 		cohost.open(link)
 		cohost.sees(showName)
 		cohost.look("show-room-live")
 		cohost.press("Join as co-host")
-		cohost.speaksOnRecord()
+		cohost.press("Yes, record me")
+		cohost.speaksUp()
 		speakers++
 	}
 	reader.playerShows(room, "Live now")

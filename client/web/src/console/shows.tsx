@@ -48,7 +48,12 @@ export function Shows(): JSX.Element {
         {more}
       </div>
       {appointing && (
-        <FindUserDialog title="Appoint an owner" verb="Appoint" close={close} confirm={(chosen) => <AppointDialog show={appointing} {...chosen} close={close} />} />
+        <FindUserDialog
+          title="Appoint an owner"
+          verb="Appoint"
+          close={close}
+          confirm={(chosen) => <AppointDialog show={appointing} {...chosen} close={close} />}
+        />
       )}
     </Screen>
   );

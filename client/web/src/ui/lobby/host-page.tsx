@@ -120,7 +120,13 @@ export function HostPage({ segment }: { segment: Segment }): JSX.Element {
         </Dialog>
       )}
       {host && sheet === "calendar" && (
-        <FeedSheet title={text.hostPage.calendar} lead={host.show ? text.shows.calendarLead : text.hostPage.calendarLead} url={origin + host.calendar} calendar close={close} />
+        <FeedSheet
+          title={text.hostPage.calendar}
+          lead={host.show ? text.shows.calendarLead : text.hostPage.calendarLead}
+          url={origin + host.calendar}
+          calendar
+          close={close}
+        />
       )}
       {host?.podcast && sheet === "podcast" && (
         <FeedSheet title={text.hostPage.podcast} lead={text.hostPage.podcastLead} url={origin + host.podcast} close={close}>
@@ -138,7 +144,7 @@ export function HostPage({ segment }: { segment: Segment }): JSX.Element {
 function Content({ host, name, own, open }: { host: Host; name: string; own: boolean; open: (sheet: Sheet) => void }): JSX.Element {
   return (
     <>
-      <Head profile={host} name={name}>
+      <Head profile={host} name={name} own={own}>
         {own && <FollowerCount show={host.show ? host.user : undefined} />}
         <div class="actions start">
           {own && host.show && (
@@ -167,12 +173,14 @@ function Content({ host, name, own, open }: { host: Host; name: string; own: boo
       <Rooms title={text.lobby.live} rooms={host.live} />
       <Rooms title={text.lobby.upcoming} rooms={host.upcoming} />
       <Rooms title={text.hostPage.replays} rooms={host.replays} />
-      {host.live.length + host.upcoming.length + host.replays.length === 0 && <Empty lead={host.show ? text.shows.emptyLead : own ? text.hostPage.emptyOwn : text.hostPage.emptyLead} />}
+      {host.live.length + host.upcoming.length + host.replays.length === 0 && (
+        <Empty lead={host.show ? text.shows.emptyLead : own ? text.hostPage.emptyOwn : text.hostPage.emptyLead} />
+      )}
     </>
   );
 }
 
-function Head({ profile, name, children }: { profile: Profile; name: string; children?: ComponentChildren }): JSX.Element {
+function Head({ profile, name, own, children }: { profile: Profile; name: string; own: boolean; children?: ComponentChildren }): JSX.Element {
   return (
     <header class="host-head">
       <Avatar user={profile.user} name={name} size="large" picture={profile.avatar ?? ""} />
@@ -187,7 +195,7 @@ function Head({ profile, name, children }: { profile: Profile; name: string; chi
             </bdi>
           </p>
         )}
-        <FollowButton host={profile.user} name={name} />
+        <FollowButton host={profile.user} name={name} plain={own} />
         {children}
       </div>
     </header>

@@ -10,7 +10,8 @@ const known = new Store<{ user: string | undefined; shows: readonly Show[] }>({ 
 const showsOf = (me: string | undefined): readonly Show[] => (known.value.user === me ? known.value.shows : []);
 
 /** actsFor reports whether the user is owner, or is on that show's team. A component above the caller must use useOwnShows. */
-export const actsFor = (me: string | undefined, owner: string | undefined): boolean => (me !== undefined && me === owner) || showsOf(me).some(({ user }) => user === owner);
+export const actsFor = (me: string | undefined, owner: string | undefined): boolean =>
+  (me !== undefined && me === owner) || showsOf(me).some(({ user }) => user === owner);
 
 let requests = 0;
 

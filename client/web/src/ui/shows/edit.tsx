@@ -44,7 +44,15 @@ export function EditShowSheet({ show, close }: { show?: Show; close: () => void 
         {!show && <p class="soft">{text.shows.createLead}</p>}
         <label class="field">
           <span>{text.shows.name}</span>
-          <input dir="auto" name="name" required autocomplete="off" maxLength={nameMax} value={name} onInput={(event) => change({ name: event.currentTarget.value })} />
+          <input
+            dir="auto"
+            name="name"
+            required
+            autocomplete="off"
+            maxLength={nameMax}
+            value={name}
+            onInput={(event) => change({ name: event.currentTarget.value })}
+          />
         </label>
         <label class="field">
           <span>{text.shows.description}</span>
