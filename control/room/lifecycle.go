@@ -139,7 +139,7 @@ func at(t *time.Time) time.Time {
 
 func (Start) decide(d *draft) error {
 	if d.Phase == Scheduled {
-		d.takeOver()
+		_ = d.takeOver() // if the stage is full, the host stays
 		d.renameHost()
 		d.emit(EventStarted{})
 		d.follow(d.Host) // the host may have connected backstage

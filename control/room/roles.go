@@ -38,6 +38,9 @@ func (c SetRole) decide(d *draft) error {
 	}
 	mine, before := d.effective(d.actor).Rank(), d.Role(c.User)
 	if d.forShow(d.actor) && c.User == d.actor.User && (c.Role.Rank() > before.Rank() || c.Role == rotunda.Host && d.standsIn(c.User)) {
+		if c.Role == rotunda.Host && d.Phase == Scheduled && d.Host != c.User {
+			return d.takeOver()
+		}
 		return d.takeSeat(c.Role)
 	}
 	if c.User == d.actor.User {

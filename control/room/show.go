@@ -53,15 +53,19 @@ func (s *State) SeatedBefore(u rotunda.UserID, t time.Time) bool {
 	return on && !t.IsZero() && !p.Since.After(t)
 }
 
-// takeOver makes the member of the team who starts a show's room its host. A previous host who is not connected leaves the stage.
-func (d *draft) takeOver() {
+// takeOver makes the member of the team who starts or claims a scheduled room its host. A previous host who is not connected leaves the stage.
+func (d *draft) takeOver() error {
 	was := d.stage[d.Host]
-	if !d.forShow(d.actor) || was.User == d.actor.User || d.takeSeat(rotunda.Host) != nil { // if the stage is full, the host stays
-		return
+	if !d.forShow(d.actor) || was.User == d.actor.User {
+		return nil
+	}
+	if err := d.takeSeat(rotunda.Host); err != nil {
+		return err
 	}
 	if !was.Here() && d.team[was.User] {
 		d.emitAsNode(EventRole{User: was.User, Role: rotunda.Listener})
 	}
+	return nil
 }
 
 // MoveToShow gives a room, with its series and its recording, to a show. The actor must own all three, and the caller checks that they are on
