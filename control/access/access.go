@@ -65,7 +65,8 @@ func (h Holder) RunsShow(s *room.State) bool {
 		return true
 	}
 	granted := c.Room == s.ID && (c.Caption || c.Role.OnStage() && !s.Spent(c.User, c.Role))
-	return c.User != "" && (granted || c.Show != "" || c.User == s.AppointedHost() || s.Role(c.User).OnStage() || s.IsInvited(c.User) || s.Interprets(c.User) != "")
+	owns := c.Show != "" || c.User == s.AppointedHost()
+	return c.User != "" && (granted || owns || s.Role(c.User).OnStage() || s.IsInvited(c.User) || s.Interprets(c.User) != "")
 }
 
 // Request describes the connection for which a lease is opened.

@@ -87,7 +87,8 @@ func (q Query) passesFilter(e *Entry) bool {
 }
 
 func (e *Entry) hasSpeaker(u rotunda.UserID) bool {
-	return e.State == room.Live && e.Host == u || slices.Contains(e.MoreSpeakers, u) || slices.ContainsFunc(e.Faces, func(f room.Face) bool { return f.User == u })
+	return e.State == room.Live && e.Host == u || slices.Contains(e.MoreSpeakers, u) ||
+		slices.ContainsFunc(e.Faces, func(f room.Face) bool { return f.User == u })
 }
 
 // erased reports whether the room was erased. Every other room has a title.

@@ -36,7 +36,8 @@ func (s *Store) WasErased(id rotunda.RoomID) (erased bool) {
 func lostFacts(known, restored *State, tail eventlog.Tail, now time.Time) (lost []Fact) {
 	add := func(missing bool, f Fact) {
 		if missing {
-			f.ID = factID(WithKey(context.Background(), fmt.Sprintln("restore", f.User, f.Token+string(f.Node)+string(f.Show), f.Room, f.By, f.At.UnixMilli())), f.Type)
+			key := fmt.Sprintln("restore", f.User, f.Token+string(f.Node)+string(f.Show), f.Room, f.By, f.At.UnixMilli())
+			f.ID = factID(WithKey(context.Background(), key), f.Type)
 			lost = append(lost, f)
 		}
 	}

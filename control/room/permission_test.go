@@ -103,7 +103,8 @@ func commandOn(t *testing.T, name string, u rotunda.UserID) Command {
 	t.Helper()
 	title := "Other"
 	for _, cmd := range []Command{
-		Start{}, SetRepeat{}, CompleteOccurrence{}, MoveToShow{}, LeaveShow{User: u}, End{}, Erase{}, Edit{Title: &title}, Refresh{}, Lock{}, Unlock{}, Request{}, Withdraw{User: u}, Approve{u}, Deny{User: u}, DenyAll{}, Invite{u},
+		Start{}, SetRepeat{}, CompleteOccurrence{}, MoveToShow{}, LeaveShow{User: u},
+		End{}, Erase{}, Edit{Title: &title}, Refresh{}, Lock{}, Unlock{}, Request{}, Withdraw{User: u}, Approve{u}, Deny{User: u}, DenyAll{}, Invite{u},
 		OpenBackstage{}, CloseBackstage{}, RequestHandoff{Source: "other"}, AcceptHandoff{u}, DeclineHandoff{User: u}, HandOff{To: "other"},
 		SetAdmission{Visibility: new(Unlisted)}, OpenLink{linkKey}, CloseLink{}, TakeLink{linkKey},
 		Accept{u}, Decline{u}, SetRole{u, rotunda.Listener}, Mute{User: u}, Unmute{User: u}, MuteAll{}, Warn{User: u, Reason: "Hush"}, Remove{User: u},

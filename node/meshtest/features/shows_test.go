@@ -206,7 +206,8 @@ func TestRemovedHostLosesTheShowWithinASecond(t *testing.T) {
 		eve.Expect(http.StatusForbidden, "PATCH", api.RoomPath(withheld, "/recording"), `{"access":"public"}`)
 		eve.Expect(http.StatusForbidden, "PUT", api.RoomPath(live, "/participants/"+eve.ID()+"/role"), `{"role":"host"}`)
 		eve.Expect(http.StatusForbidden, "POST", "/v1/rooms", `{"title":"Mine"`+inShow(show)+`}`)
-		meshtest.WantText(t, "her rooms", eve.Expect(http.StatusOK, "GET", "/v1/rooms?mine=true", ""), false, string(replay), string(scheduled), string(withheld))
+		own := eve.Expect(http.StatusOK, "GET", "/v1/rooms?mine=true", "")
+		meshtest.WantText(t, "her rooms", own, false, string(replay), string(scheduled), string(withheld))
 		if v := ada.View(live); v.State != room.Live || v.Host != bob.User || len(v.Participants) != 1 {
 			t.Errorf("the live room is %s, with the stage %v", v.State, v.Participants)
 		}
