@@ -13,6 +13,7 @@ import (
 	"rotunda/control/budget"
 	"rotunda/control/eventlog"
 	"rotunda/control/logstate"
+	"rotunda/internal/instant"
 )
 
 // A profile is a row of the table. While the mesh has a node that knows only the stream, edits are entries of the stream
@@ -147,6 +148,9 @@ func (s *Store) Forget(ctx context.Context, by, u rotunda.UserID) error {
 	_, err := s.write(ctx, FactForgotten, func(st *State, now time.Time) (Fact, error) {
 		if last := st.deletedAt(u); !now.After(last) { // otherwise a row that was written since would not be void
 			now = last.Add(time.Millisecond)
+		}
+		for _, show := range st.showsOf(u) { // otherwise u would stay on a team that they joined at a node whose clock is ahead
+			now = instant.Later(now, st.Teams[show].Members[u].Since)
 		}
 		return Fact{At: now, By: by, User: u}, nil
 	})

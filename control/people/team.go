@@ -174,6 +174,9 @@ func (s *State) applyDeletionToTeams(u rotunda.UserID, at time.Time) {
 		s.setMember(u, member, s.changedMember(u, member, "", at))
 	}
 	for _, show := range s.showsOf(u) {
+		if s.Teams[show].Members[u].Since.After(at) { // a restore repeats the deletion of an account that has signed in and joined since
+			continue
+		}
 		s.setMember(show, u, s.changedMember(show, u, "", at))
 		if s.ensureOwner(show, at); len(s.Teams[show].Current()) == 0 {
 			s.Forgotten[show] = at
