@@ -21,6 +21,8 @@ const (
 	endedListedMax = 500
 	// pendingFor is how long an ended room stays in the directory while its recording or attendance report is not ready.
 	pendingFor = 24 * time.Hour
+	// publishedFor is how long a room stays in the directory after its replay is published, so that the replay can be announced.
+	publishedFor = 10 * time.Minute
 	// archiveWorkers is the number of rooms that are archived concurrently. archiveFor limits the duration of a scan.
 	archiveWorkers = 4
 	archiveFor     = retainEvery * 2 / 3
@@ -29,7 +31,7 @@ const (
 // needsDirectory reports whether nodes still derive bans or work from an ended room's entry in the directory.
 func needsDirectory(s *Summary, now time.Time) bool {
 	pending := s.AttendancePending || s.Recorded && !s.RecordingReady
-	return len(s.Barred) > 0 || s.Repeat.Rule != "" || pending && now.Sub(*s.EndedAt) < pendingFor
+	return len(s.Barred) > 0 || s.Repeat.Rule != "" || pending && now.Sub(*s.EndedAt) < pendingFor || now.Sub(s.PublishedAt) < publishedFor
 }
 
 // overflow returns the ended rooms that exceed the directory's limit, oldest first.

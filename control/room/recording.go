@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/instant"
 )
 
 // ConsentTextVersion is the default version of the consent text; see also ConsentToKeep. Version 2 says who can play the recording,
@@ -45,6 +46,8 @@ type Recording struct {
 	Owner       rotunda.UserID `json:"owner,omitempty"` // use State.RecordingOwner to read this field
 	OwnerName   string         `json:"ownerName,omitempty"`
 	PublishedBy rotunda.UserID `json:"publishedBy,omitempty"` // use State.Publisher to read this field
+	// PublishedAt is when the recording was first published. Snapshots of releases up to 0.9.0 lack it.
+	PublishedAt time.Time `json:"publishedAt,omitzero"`
 
 	// WithdrawalKeys holds the hashes of the keys that each user can withdraw consent with. It is never modified in
 	// place.
@@ -368,6 +371,9 @@ func (s *State) summarizeRecording(v *Summary) {
 		return
 	}
 	v.Recorded, v.Replay = true, s.Recording.Edit.Access == AccessPublic && !s.ID.Private() && !s.onlySilenceAgreed()
+	if v.Replay && !s.Recording.PublishedAt.IsZero() {
+		v.PublishedAt = instant.Later(s.Recording.PublishedAt, s.EndedAt)
+	}
 	v.RecordingPrivate = s.Recording.Edit.Access == AccessPrivate
 	v.RecordingReady, v.Duration, v.DurationPending = s.Recording.Ready, s.Recording.Duration, s.Recording.Changed != 0
 	v.Kept, v.ConsentedKeep = s.Recording.Kept, s.consentedKeep()

@@ -157,6 +157,9 @@ func (e EventRecordEdited) apply(s *State, h Header) {
 	if e.Edit.Access == AccessPublic && s.Recording.Edit.Access != AccessPublic {
 		s.Recording.PublishedBy = h.By
 	}
+	if e.Edit.Access == AccessPublic && s.Recording.Edit.Access != AccessPublic && s.Recording.PublishedAt.IsZero() {
+		s.Recording.PublishedAt = h.At
+	}
 	if !s.Recording.Edit.sameAudio(e.Edit) {
 		s.invalidateDuration(h.Seq)
 	}

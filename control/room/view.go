@@ -366,6 +366,8 @@ type Summary struct {
 	Backstage       bool           `json:"backstage,omitempty" doc:"Whether the room is scheduled and its backstage is open." example:"true"`
 	// RecordingOwnerName is missing in the summaries of releases up to 0.9.0.
 	RecordingOwnerName string `json:"recordingOwnerName,omitempty" doc:"The name of recordingOwner, if it is known." example:"Ada"`
+	// PublishedAt lets every node find the replays that are to be announced.
+	PublishedAt time.Time `json:"publishedAt,omitzero" required:"false" doc:"When the replay first became available to everyone. Older replays lack it."`
 	// RecordingPrivate lets the room stay in public lists, where its ID then gives no access to the recording.
 	RecordingPrivate bool `json:"recordingPrivate,omitempty" doc:"Whether only its owner can play the recording." example:"true"`
 	// AttendancePending lets every node find the reports that are still to be announced.

@@ -91,7 +91,7 @@ var pure = []string{
 	"internal/roomlink", "internal/zoneinfo", "control/api/ranking", "control/lease", "node/feature/webhook/queue", "node/feature/push/jobs",
 	"node/feature/attendance/ledger", "node/feature/questions/board", "control/caption", "control/lobby", "node/feature/operator/overview",
 	"control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast",
-	"node/feature/recording/segment", "node/rooms/failover",
+	"node/feature/recording/segment", "node/rooms/failover", "node/feature/webhook/announce",
 	"node/feature/playback/quality", "internal/fields",
 	"cascade/congestion", "cascade/parity", "internal/health", "node/internal/prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
 	"node/media/uplink", "node/internal/voters", "node/media/playout", "node/feature/hls/stream",

@@ -66,7 +66,9 @@ type Config struct {
 	// includes them. A user name and password in the url are sent as basic authentication, and headers_file names a file
 	// of extra headers. The key proxy is a proxy's URL or "direct", and defaults to HTTPS_PROXY. The key ca names a file
 	// of certificate authorities to trust instead of the system's. Events of a room that is restricted to regions go only
-	// to endpoints configured on a node in those regions. Default: none.
+	// to endpoints configured on a node in those regions. With the key format (discord, slack or mastodon), an endpoint
+	// receives announcements of public rooms instead. Its events are then live (the default), scheduled and replay, and only
+	// mastodon has a secret file, with the access token. Default: none.
 	Webhooks []Webhook `yaml:"webhooks" help:"webhook endpoints: [{url: https://…, secret_files: [FILE]}, …]" example:"[{url: 'https://example.org/hooks', secret_files: [/etc/rotunda/webhook.secret]}]" reload:"true" file:"secret"`
 
 	// WAN (wan) is a one-way delay, at most 2s, added to traffic from this node to each region. It simulates a global

@@ -17,13 +17,14 @@ type Webhook struct {
 	Events      []string `yaml:"events,omitempty"`   // event types to send; empty means all
 	Networks    []string `yaml:"networks,omitempty"` // private networks that the URL may resolve to
 
+	Format      string `yaml:"format,omitempty"`       // discord, slack or mastodon for announcements; empty means Standard Webhooks
 	HeadersFile string `yaml:"headers_file,omitempty"` // extra request headers, one "Name: value" per line
 	Proxy       string `yaml:"proxy,omitempty"`        // a proxy's URL, or "direct"; empty means HTTPS_PROXY
 	CA          string `yaml:"ca,omitempty"`           // PEM file of the authorities to trust instead of the system's
 }
 
 // webhookKeys are the keys of one entry in webhooks.
-var webhookKeys = []string{"url", "secret_files", "events", "networks", "headers_file", "proxy", "ca"}
+var webhookKeys = []string{"url", "format", "secret_files", "events", "networks", "headers_file", "proxy", "ca"}
 
 // Prefixes returns Networks as prefixes. The configuration must be valid.
 func (w Webhook) Prefixes() []netip.Prefix { return Networks(w.Networks) }
@@ -34,7 +35,7 @@ func (l *loader) webhook(key string, node ast.Node) (w Webhook) {
 		at := key + "." + name
 		l.mark(at, entry.Value.GetToken())
 		into := map[string]*[]string{"secret_files": &w.SecretFiles, "events": &w.Events, "networks": &w.Networks}[name]
-		field := map[string]*string{"url": &w.URL, "headers_file": &w.HeadersFile, "proxy": &w.Proxy, "ca": &w.CA}[name]
+		field := map[string]*string{"url": &w.URL, "format": &w.Format, "headers_file": &w.HeadersFile, "proxy": &w.Proxy, "ca": &w.CA}[name]
 		text, single := scalar(entry.Value)
 		switch {
 		case field != nil && single:
@@ -89,7 +90,7 @@ func (c *Config) checkWebhooks(k *checker) {
 			k.fail(key+".url", "the URL is in the list twice")
 		}
 		seen[w.URL] = true
-		if len(w.SecretFiles) == 0 {
+		if len(w.SecretFiles) == 0 && w.Format == "" {
 			k.fail(key+".secret_files", "required: messages are always signed (create a secret with: rotunda keygen webhook)")
 		}
 		for j, s := range w.Networks {

@@ -47,6 +47,7 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 		"/v1/rooms/{room}/audio": "get", "/v1/rooms/{room}/whep": "post", "/v1/rooms/{room}/whep/{session}/start": "post", "/v1/rooms/{room}/whep/{session}": "delete patch",
 		"/v1/rooms/{room}/backstage": "delete put", "/v1/rooms/{room}/handoff": "post", "/v1/rooms/{room}/handoff-requests": "post",
 		"/v1/rooms/{room}/handoff-requests/{user}": "get", "/v1/rooms/{room}/handoff-requests/{user}/accept": "post", "/v1/rooms/{room}/handoff-requests/{user}/decline": "post",
+		"/v1/hosts/{user}/announcements": "get", "/v1/hosts/{user}/announcements/{service}": "delete put", "/v1/hosts/{user}/announcements/{service}/test": "post",
 		"/v1/following": "get", "/v1/following/hosts/{user}": "delete put", "/v1/following/reminders/{id}": "delete", "/v1/rooms/{room}/reminder": "put",
 		"/v1/push/key": "get", "/v1/push/subscription": "put", "/v1/push/unsubscribe": "post",
 		"/v1/rooms/{room}/attendance": "get", "/v1/rooms/{room}/attendance.csv": "get",

@@ -34,7 +34,8 @@ const urlMax = 2000
 // Status describes an endpoint and its delivery state for operators.
 type Status struct {
 	ID        string         `json:"id" example:"c0a1b2c3d4e5" doc:"The endpoint's ID."`
-	URL       string         `json:"url" example:"https://example.org/hooks" doc:"The endpoint's URL, without a user name or password."`
+	URL       string         `json:"url" example:"https://example.org/hooks" doc:"The endpoint's URL, without a user name or password. With a format, only its origin."`
+	Format    string         `json:"format,omitempty" enum:"discord,slack,mastodon" example:"slack" doc:"Present if the endpoint receives announcements."`
 	Events    []string       `json:"events,omitempty" nullable:"false" doc:"The event types to send. Defaults to all types."`
 	From      string         `json:"from" enum:"configuration,api" example:"api" doc:"Where the endpoint is defined."`
 	State     string         `json:"state" enum:"new,ok,failing,ended" example:"ok" doc:"The delivery state. ended means that the endpoint responded with 410 and receives nothing until you replay it."`

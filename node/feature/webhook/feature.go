@@ -1,20 +1,25 @@
 package webhook
 
 import (
+	"context"
 	_ "embed"
 	"fmt"
 	"net/http"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/api/feed"
 	"rotunda/internal/english"
+	"rotunda/internal/roomlink"
 	"rotunda/node/config"
 	"rotunda/node/feature"
 )
 
-// Feature delivers room events to the endpoints that the configuration and the operator API name.
+// Feature delivers room events to the endpoints that the configuration and the operator API name, and announces public rooms.
 func Feature() feature.Definition {
 	return feature.Definition{Name: "webhooks", Open: open, Routes: remoteRoutes, Probes: probes, Check: func(cfg config.Config) config.Problems {
 		_, problems := openTargets(cfg.Webhooks)
@@ -31,25 +36,32 @@ func open(h *feature.Host) (feature.Feature, error) {
 		Network: h.Env.Network, Proxy: h.Env.Network.Proxy, Encode: feed.Message, Dependencies: h.Dependencies, Metrics: h.Metrics, Logger: h.Logger,
 	})
 	a := &routes{hooks: hooks}
+	a.announcer = newAnnouncer(hooks.cfg, h.People, func() roomlink.Base { return a.Links() })
 	return feature.Feature{
 		API:         a.extension(),
 		Admin:       actions.Handlers(a),
 		Streams:     map[rotunda.RoomID]control.RepairFunc{Stream: hooks.Repair},
 		AutoStreams: []rotunda.RoomID{Stream},
 		Pending:     hooks.DeliveryPending,
-		Health:      func() []feature.Problem { return failing(hooks.List()) },
-		Reload:      hooks.configure,
-		Run:         hooks.Run,
+		Health:      func() []feature.Problem { return failing(a.endpoints()) },
+		Reload:      a.configure,
+		Run: func(ctx context.Context) error {
+			g, ctx := errgroup.WithContext(ctx)
+			g.Go(func() error { a.announcer.run(ctx); return nil })
+			g.Go(func() error { return hooks.Run(ctx) })
+			return g.Wait()
+		},
 	}, nil
 }
 
 // configure starts to use the endpoints of a configuration. If one is invalid, nothing changes.
-func (h *Hooks) configure(cfg config.Config) error {
+func (a *routes) configure(cfg config.Config) error {
 	targets, problems := openTargets(cfg.Webhooks)
 	if len(problems) > 0 {
 		return problems
 	}
-	h.SetTargets(targets)
+	a.hooks.SetTargets(slices.DeleteFunc(slices.Clone(targets), Target.announces))
+	a.announcer.setTargets(slices.DeleteFunc(targets, func(t Target) bool { return !t.announces() }))
 	return nil
 }
 
@@ -57,7 +69,7 @@ func (h *Hooks) configure(cfg config.Config) error {
 func failing(endpoints []Status) []feature.Problem {
 	var ids []string
 	for _, e := range endpoints {
-		if e.State == "failing" {
+		if e.State == "failing" || e.State == "ended" && e.Format != "" { // a chat does not unsubscribe; its URL or token has been revoked
 			ids = append(ids, e.ID)
 		}
 	}

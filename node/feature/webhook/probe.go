@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"slices"
 	"time"
 
 	"rotunda/control/delivery"
@@ -48,8 +49,8 @@ func (t *target) postTest(ctx context.Context, now time.Time) (queue.Response, e
 
 // probes implements feature.Definition.Probes for the endpoints in the configuration.
 func probes(cfg config.Config, e env.Env) (all []dependency.Probe) {
-	targets, _ := openTargets(cfg.Webhooks) // the configuration is valid
-	for _, configured := range targets {
+	targets, _ := openTargets(cfg.Webhooks)                                   // the configuration is valid
+	for _, configured := range slices.DeleteFunc(targets, Target.announces) { // a probe must not post in a chat
 		t := Config{Network: e.Network, Proxy: e.Network.Proxy}.newTarget(configured.ID(), configured, true)
 		all = append(all, dependency.Probe{Kind: dependency.Webhook, Name: t.name(), Try: func(ctx context.Context) (string, error) {
 			defer t.client.CloseIdleConnections()

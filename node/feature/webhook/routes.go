@@ -3,7 +3,9 @@ package webhook
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
+	"slices"
 
 	"rotunda"
 	"rotunda/control/api"
@@ -17,7 +19,8 @@ import (
 // routes serves the feature's part of the API. Router is set when the API is created.
 type routes struct {
 	*api.Router
-	hooks *Hooks
+	hooks     *Hooks
+	announcer *announcer
 }
 
 type (
@@ -53,7 +56,8 @@ type (
 )
 
 var actions = feature.Actions[*routes]{Spec: admin.Spec{Status: admin.Statuses(http.StatusInternalServerError, map[error]int{
-	ErrUnknownEndpoint: http.StatusNotFound, delivery.ErrUnavailable: http.StatusServiceUnavailable, delivery.ErrUnknownOutcome: http.StatusServiceUnavailable,
+	ErrUnknownEndpoint: http.StatusNotFound, ErrEndpoint: http.StatusUnprocessableEntity,
+	delivery.ErrUnavailable: http.StatusServiceUnavailable, delivery.ErrUnknownOutcome: http.StatusServiceUnavailable,
 })}}
 
 // endpointErrors are the error statuses of a route that changes an endpoint.
@@ -68,7 +72,7 @@ var (
 		})
 	AdminTest = actions.Declare("POST /v1/webhooks/{id}/test", (*routes).test, api.Operation{
 		ID: "testWebhook", Method: http.MethodPost, Path: "/webhooks/{id}/test", Summary: "Send a test message", Audit: api.AuditChange,
-		About: "Sends one signed message of type test from this node, without retries.", Errors: []int{http.StatusNotFound},
+		About: "Sends one signed message of type test, or a test announcement, from this node, without retries.", Errors: endpointErrors,
 	})
 	AdminReplay = actions.Declare("POST /v1/webhooks/{id}/replay", (*routes).replay, api.Operation{
 		ID: "replayWebhook", Method: http.MethodPost, Path: "/webhooks/{id}/replay", Summary: "Retry pending messages or replay a room's events",
@@ -81,6 +85,7 @@ var (
 func (a *routes) register(r *api.Router) {
 	a.Router = r
 	actions.Register(a, a)
+	a.registerAnnouncements()
 	feature.RegisterOperator(a, api.Operation{
 		ID: "addWebhook", Method: http.MethodPost, Path: "/webhooks", Summary: "Create a webhook endpoint", Audit: api.AuditChange,
 		About: "Sends future room events to the endpoint, following Standard Webhooks 1.0. The bodies are the same as in " +
@@ -113,17 +118,35 @@ func (a *routes) register(r *api.Router) {
 	})
 }
 
-func (a *routes) list(context.Context, *admin.None) (*api.BodyOf[endpointsBody], error) {
-	return &api.BodyOf[endpointsBody]{Body: endpointsBody{Webhooks: a.hooks.List()}}, nil
+// endpoints returns the endpoints of events and of the operator's announcements, sorted by ID.
+func (a *routes) endpoints() []Status {
+	all := append(a.hooks.List(), a.announcer.list()...)
+	slices.SortFunc(all, func(a, b Status) int { return cmp.Compare(a.ID, b.ID) })
+	return all
 }
 
-func (a *routes) test(ctx context.Context, in *EndpointCall) (Tried, error) {
-	tried, err := a.hooks.Test(ctx, in.ID)
+func (a *routes) list(context.Context, *admin.None) (*api.BodyOf[endpointsBody], error) {
+	return &api.BodyOf[endpointsBody]{Body: endpointsBody{Webhooks: a.endpoints()}}, nil
+}
+
+func (a *routes) test(ctx context.Context, in *EndpointCall) (tried Tried, err error) {
+	if t := a.announcer.target(in.ID); t != nil {
+		tried, err = a.announcer.test(ctx, t.rowKey(), t, connection{}, a.Links().Of(""))
+	} else {
+		tried, err = a.hooks.Test(ctx, in.ID)
+	}
 	return tried, a.Audited(ctx, audit.Entry{Target: in.ID}, err)
 }
 
 func (a *routes) replay(ctx context.Context, in *ReplayCall) (ReplayResult, error) {
 	b := cmp.Or(in.Body, &AgainBody{})
-	err := a.hooks.Replay(ctx, in.ID, b.Room, b.After)
+	var err error
+	if t := a.announcer.target(in.ID); t == nil {
+		err = a.hooks.Replay(ctx, in.ID, b.Room, b.After)
+	} else if b.Room == "" {
+		err = a.announcer.resume(ctx, t)
+	} else {
+		err = fmt.Errorf("%w: an announcement is never sent again", ErrEndpoint)
+	}
 	return ReplayResult{OK: true}, a.Audited(ctx, audit.Entry{Target: in.ID, Room: b.Room}, err)
 }

@@ -27,7 +27,7 @@ func TestWebhooksOfTheAPI(t *testing.T) {
 	var hooks *Hooks
 	n := featuretest.NewNode(t, "n1", log, func(c *api.Config) {
 		hooks = New(Config{Log: log, Rooms: c.Control, Node: "n1", Encode: feed.Message})
-		c.Extensions = []api.Extension{(&routes{hooks: hooks}).extension()}
+		c.Extensions = []api.Extension{(&routes{hooks: hooks, announcer: newAnnouncer(hooks.cfg, nil, nil)}).extension()}
 	})
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup

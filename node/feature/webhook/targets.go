@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -31,12 +32,17 @@ func openTargets(hooks []config.Webhook) (targets []Target, problems config.Prob
 // openTarget reads one endpoint. It calls fail with the result of checking each key.
 func openTarget(w config.Webhook, fail func(key string, err error)) Target {
 	t := Target{URL: w.URL, Events: w.Events, Networks: w.Prefixes(), Direct: strings.EqualFold(w.Proxy, "direct")}
-	fail("url", CheckURL(w.URL, t.Networks))
-	fail("events", CheckEvents(w.Events))
-	for j, name := range w.SecretFiles {
-		secret, err := readSecret(name)
-		fail(fmt.Sprintf("secret_files[%d]", j), err)
-		t.Secrets = append(t.Secrets, secret)
+	if w.Format != "" {
+		t.Announce = openAnnouncements(w, fail)
+		t.URL = cmp.Or(t.Announce.URL, w.URL)
+	} else {
+		fail("url", CheckURL(w.URL, t.Networks))
+		fail("events", CheckEvents(w.Events))
+		for j, name := range w.SecretFiles {
+			secret, err := readSecret(name)
+			fail(fmt.Sprintf("secret_files[%d]", j), err)
+			t.Secrets = append(t.Secrets, secret)
+		}
 	}
 	var err error
 	if w.HeadersFile != "" {

@@ -12,6 +12,8 @@
 // Invariant: an endpoint receives every event of a room in log order, or a snapshot of the room in place of events that
 // have been compacted.
 //
+// Endpoints with a format receive announcements instead of events; see announcer.
+//
 // Hooks is safe for concurrent use. Its goroutines end when Run returns.
 package webhook
 
@@ -43,6 +45,7 @@ import (
 	"rotunda/internal/network"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
+	"rotunda/node/feature/webhook/announce"
 	"rotunda/node/feature/webhook/queue"
 )
 
@@ -64,7 +67,11 @@ type Target struct {
 	Roots   *x509.CertPool // trusted certificate authorities; nil means the system's
 	Proxy   *url.URL       // nil means Config.Proxy
 	Direct  bool           // ignore Config.Proxy
+
+	Announce announce.Endpoint // set if the endpoint has a format; it then receives announcements instead of events
 }
+
+func (t Target) announces() bool { return t.Announce.Format != "" }
 
 // ID returns the target's ID. It depends only on the URL, so it is the same in every configuration. It does not depend
 // on the URL's user name and password, so changing them keeps the pending deliveries.

@@ -120,6 +120,7 @@ var accessBodies = map[string]string{
 	"POST ~/reports": `{"reason":"Spam"}`, "POST ~/rotation/extend": `{"by":10}`,
 	"POST ~/handoff": `{"to":"nosuchroom00"}`, "POST ~/handoff-requests": `{"from":"nosuchroom00"}`,
 	"PUT /v1/push/subscription": `{"subscription":{"endpoint":"not a URL","keys":{"p256dh":"","auth":""}}}`, "POST /v1/push/unsubscribe": `{"endpoint":"none"}`,
+	"PUT /v1/hosts/{user}/announcements/{service}": `{"url":"not a URL"}`,
 	"POST ~/captions": `{"lines":[{"text":"Hello"}]}`, "PATCH ~/captions/settings": `{"language":"en"}`, "PUT ~/interpreters/{user}": `{"language":"es"}`,
 	"POST ~/questions": `{"text":"Why?"}`, "POST ~/questions/{question}/reports": `{"reason":"Spam"}`,
 	"POST ~/polls": `{"text":"Why?","options":["A","B"]}`, "PUT ~/polls/{poll}/vote": `{"option":1}`,
@@ -148,7 +149,7 @@ func (r *accessRoom) request(route, caller string) (*http.Request, error) {
 	path = strings.Replace(path, "/tracks/{user}", "/tracks/"+r.users["speaker"].ID(), 1) // the only user with recorded audio
 	address := strings.NewReplacer(
 		"~", "/v1/rooms/"+r.id, "{room}", r.id, "{title}", r.title, "{user}", r.users["target"].ID(), "{file}", r.users["owner"].ID()+".xml", "{pin}", "p1",
-		"{budget}", "none", "{show}", r.show,
+		"{budget}", "none", "{show}", r.show, "{service}", "slack",
 		"{name}", "episode.opus", "{session}", strings.Repeat("0", 32), "{hash}", strings.Repeat("0", 32), "{id}", "none", "{report}", "1", "{node}", "none", "{lang}", "es",
 		"{code}", "0000-0000",
 		"{question}", r.question, "{poll}", "1",

@@ -331,6 +331,14 @@ func subscription(c *trial) (body, endpoint string) {
 	return object("subscription", map[string]any{"endpoint": endpoint, "keys": keys}), endpoint
 }
 
+// announcedHost returns a host who has connected a service.
+func announcedHost(c *trial) *person {
+	path := "/v1/hosts/" + c.host.id + "/announcements"
+	c.must(c.host, "PUT "+path+"/slack", `{"url":"https://chat.invalid/hook"}`)
+	c.sees(c.host, "GET "+path, "chat.invalid")
+	return c.host
+}
+
 var userTakeBacks = []takeBack{
 	{"POST /v1/profile/sign-out", "tokens", func(c *trial) { c.takenBy(signedInGuest(c), "") }},
 	{"POST /v1/guests/sign-out", "tokens and recovery key", func(c *trial) {
@@ -374,6 +382,10 @@ var userTakeBacks = []takeBack{
 		c.must(p, "PUT ~/reminder", "")
 		c.sees(p, "GET /v1/following", string(c.room))
 		c.takenBy(p, "", string(c.room))
+	}},
+	{"DELETE /v1/hosts/{user}/announcements/{service}", "endpoint", func(c *trial) { c.takenBy(announcedHost(c), "", c.host.id, "slack") }},
+	{"PUT /v1/hosts/{user}/announcements/{service}", "replaced endpoint", func(c *trial) {
+		c.takenBy(announcedHost(c), `{"url":"https://other.invalid/hook"}`, c.host.id, "slack")
 	}},
 	{"POST /v1/push/unsubscribe", "subscription", func(c *trial) {
 		body, endpoint := subscription(c)
@@ -473,6 +485,7 @@ var takesNothingBack = []string{
 	"PUT ~/participants/{user}/exemption", "PUT ~/pins/{pin}/place", "PUT ~/polls/{poll}/vote", "PUT ~/questions/{question}/vote",
 	"PUT ~/recording/agreement", "PUT ~/recording/keep", "PUT ~/reminder", "PUT ~/repeat",
 	"POST /v1/shows", "POST /v1/shows/{show}/team", "PUT /v1/operator/shows/{show}/owners/{user}", adminPort + "PUT /v1/moderation/shows/{show}/owners/{user}",
+	"POST /v1/hosts/{user}/announcements/{service}/test",
 
 	adminPort + "DELETE /v1/drain", adminPort + "DELETE /v1/lock", adminPort + "DELETE /v1/log/members/{name}", adminPort + "DELETE /v1/members/{node}",
 	adminPort + "DELETE /v1/members/{node}/vote", adminPort + "DELETE /v1/moderation/bans/{user}", adminPort + "DELETE /v1/moderation/budgets/{budget}",

@@ -44,6 +44,8 @@ var long = []string{
 	"TestTCPLoadBalancer", "TestOnlyPort443", "TestTURNThroughAProxy", "TestListeningThroughTURN", "TestPlainHTTPSharesTheMediaPort",
 	// TestPageAsksFollowerForName, TestPageRecurringRoom and node/feature/push.
 	"TestAudienceComesBack", "TestPushInFirefox", "TestFollowAndRemind",
+	// The tests of announcements in node/meshtest/features.
+	"TestAnnouncementsInThePage",
 	// TestPageGuestIdentity, TestPageHostProfile, linkify.test.ts and control/api.
 	"TestPageRecoveryLink", "TestPageFollowsASpeaker",
 	// TestPagePhoneListens and TestPagePhonePlaysFilesAndSeeks.

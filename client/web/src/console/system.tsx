@@ -137,9 +137,10 @@ function Webhooks(): JSX.Element {
   const columns: Array<Column<Webhook>> = [
     {
       name: "Endpoint",
-      cell: ({ id, url, events, reason }) => (
+      cell: ({ id, url, format, events, reason }) => (
         <>
           {url} <code>{id}</code>
+          {format && <span class="sub">Announcements in the {format} format</span>}
           <span class="sub">{reason ? sentence(reason) : (events?.join(", ") ?? "All events")}</span>
         </>
       ),
@@ -184,7 +185,9 @@ function Webhooks(): JSX.Element {
       </Loaded>
       {action?.kind === "test" && (
         <ActionDialog title="Test the webhook" confirm="Send a test message" run={() => test(action.hook)} close={close}>
-          <p class="soft">This sends one signed message of type “test” to {action.hook.url}.</p>
+          <p class="soft">
+            This sends {action.hook.format ? "a test announcement" : "one signed message of type “test”"} to {action.hook.url}.
+          </p>
         </ActionDialog>
       )}
       {action?.kind === "retry" && (

@@ -79,11 +79,7 @@ func (q *Queue) RecordResponse(now time.Time, random float64, j Job, a Response)
 	if v == Throttled || v == Failed && q.retries.down() { // the room must be due soon after the endpoint recovers
 		limit = endpointBackoffMax
 	}
-	wait := retryDelay(l.failures, limit, random)
-	if v == Throttled && a.RetryAfter == 0 {
-		wait = max(wait, throttleBackoff)
-	}
-	l.next = now.Add(wait)
+	l.next = now.Add(a.backoff(l.failures, limit, random))
 	if a.RetryAfter > 0 {
 		until := now.Add(min(a.RetryAfter, retryAfterMax))
 		q.holds[j.Room] = until

@@ -72,3 +72,17 @@ func (a Response) Verdict() Verdict {
 func retryDelay(failures int, limit time.Duration, random float64) time.Duration {
 	return backoff.Policy{Min: backoffMin, Max: limit}.Delay(max(failures, 1), random)
 }
+
+// Backoff returns how long to wait before calling an endpoint whose latest of several consecutive failures was a.
+func (a Response) Backoff(failures int, random float64) time.Duration {
+	return max(a.backoff(failures, endpointBackoffMax, random), min(a.RetryAfter, retryAfterMax))
+}
+
+// backoff is like Backoff, but has the given limit and does not include the Retry-After delay.
+func (a Response) backoff(failures int, limit time.Duration, random float64) time.Duration {
+	wait := retryDelay(failures, limit, random)
+	if a.Verdict() == Throttled && a.RetryAfter == 0 {
+		return max(wait, throttleBackoff)
+	}
+	return wait
+}

@@ -10,6 +10,7 @@ import { hostLinkOf } from "../../client/core/place.ts";
 import { text } from "../../text/text.ts";
 import { Avatar } from "../shared/avatar.tsx";
 import { Bio } from "../shared/bio.tsx";
+import { AnnouncementsButton } from "./announcements.tsx";
 import { FollowerCount } from "./followers.tsx";
 import { Cards } from "./cards.tsx";
 import { Dialog, Footer } from "../shared/dialog.tsx";
@@ -168,6 +169,7 @@ function Content({ host, name, own, open }: { host: Host; name: string; own: boo
               {text.hostPage.podcast}
             </button>
           )}
+          {own && <AnnouncementsButton owner={host.user} />}
         </div>
       </Head>
       <Rooms title={text.lobby.live} rooms={host.live} />
@@ -231,6 +233,7 @@ function NoRooms({ user }: { user: string }): JSX.Element {
     <div class="empty">
       <h1 class="empty-title">{text.hostPage.unknown}</h1>
       <p class="soft">{own ? text.hostPage.emptyOwn : text.hostPage.unknownLead}</p>
+      {own && <AnnouncementsButton owner={user} />}
       {followed && <FollowButton host={user} name={app.names.get(user) ?? text.roles.host} />}
       <button type="button" class="primary" onClick={() => app.go("/")}>
         {text.gone.lobby}
