@@ -61,6 +61,20 @@ type task struct {
 	triedAt    time.Time
 }
 
+// next returns the first of the due announcements that the endpoint c has yet to receive, or the zero value. It updates settled.
+func (t *task) next(c connection, due []announce.Announcement) (first announce.Announcement) {
+	settled := map[string]bool{}
+	for _, a := range slices.Backward(due) {
+		if t.settled[a.ID()] || !c.wants(a) {
+			settled[a.ID()] = true
+		} else {
+			first = a
+		}
+	}
+	t.settled = settled
+	return first
+}
+
 // run sends announcements until ctx ends.
 func (n *announcer) run(ctx context.Context) {
 	defer n.client.CloseIdleConnections()
@@ -136,16 +150,10 @@ func (n *announcer) attempt(ctx context.Context, key string, t *task, due []anno
 			n.statuses.Store(key, *c)
 			view.Endpoint = t.configured.Announce
 		}
-		a, t.settled = announce.Announcement{}, map[string]bool{}
-		for _, each := range slices.Backward(due) {
-			if t.settled[each.ID()] = !view.wants(each); view.wants(each) {
-				a = each
-			}
-		}
-		if a.Room == nil || !c.Claim(n.cfg.Now(), n.cfg.Node, n.peers.Up) {
+		if a = t.next(view, due); a.Room == nil || !c.Claim(n.cfg.Now(), n.cfg.Node, n.peers.Up) {
 			return errNoChange
 		}
-		return n.confirm(ctx, &a)
+		return n.confirm(ctx, t, &a)
 	})
 	if err != nil {
 		return err
@@ -164,13 +172,17 @@ func (n *announcer) attempt(ctx context.Context, key string, t *task, due []anno
 
 // confirm updates a from the room's log, because the directory may not show yet that the room has ended or is no longer public. It
 // returns errNoChange if a is no longer due.
-func (n *announcer) confirm(ctx context.Context, a *announce.Announcement) error {
+func (n *announcer) confirm(ctx context.Context, t *task, a *announce.Announcement) error {
 	s, err := n.cfg.Rooms.Sync(ctx, a.Room.ID)
 	if err != nil {
 		return err
 	}
 	current, due := announce.Due(new(s.Summary()), n.cfg.Now())
 	if !due || current.Kind != a.Kind || current.Owner != a.Owner {
+		return errNoChange
+	}
+	if t.configured == nil && current.Inherited(s) {
+		t.settled[a.ID()] = true
 		return errNoChange
 	}
 	*a = current

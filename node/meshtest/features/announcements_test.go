@@ -110,7 +110,9 @@ func TestAnnouncementsOfAHost(t *testing.T) {
 			t.Error("the test message on Mastodon is public")
 		}
 
-		bob.CreateTitledRoom("Another host")
+		inherited := rotunda.RoomID(bob.CreateTitledRoom("Another host"))
+		ada.JoinStage(inherited, bob)
+		bob.Expect(http.StatusOK, "PUT", "/v1/rooms/"+string(inherited)+"/participants/"+ada.ID()+"/role", `{"role":"host"}`)
 		for _, options := range []string{`"visibility":"private"`, `"visibility":"unlisted"`, `"regions":["eu-west"]`} {
 			ada.CreateRoomWith(`{"title":"Hidden",` + options + `}`)
 		}
@@ -289,6 +291,32 @@ func TestAnnouncementsEndWithTheirOwner(t *testing.T) {
 		stays.CreateTitledRoom("Tides")
 		wantPosted(m, chats, "slack", "Live now: Tides")
 		wantPosted(m, chats, "discord")
+	})
+}
+
+// A show's endpoint posts the rooms of the show and no others. It outlasts the member who connected it, and ends with the show.
+func TestAnnouncementsOfAShow(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.StartNodes(t, 2, webhook.Feature())
+		chats, ada, bob := serveChats(m, &announcetest.Services{}), m.Nth(0).Guest("Ada"), m.Nth(1).Guest("Bob")
+		var show struct{ User, Key string }
+		ada.Do("POST", "/shows", map[string]any{"name": "Tide Tables"}, &show, http.StatusCreated)
+		path := "/v1/shows/" + show.User
+		bob.Expect(http.StatusForbidden, "PUT", services(show.User)+"/slack", connections["slack"])
+		noError(t, json.Unmarshal([]byte(ada.Request("POST", path+"/invitation", "").Body), &show))
+		bob.Expect(http.StatusOK, "POST", path+"/team", `{"key":"`+show.Key+`"}`)
+		bob.Expect(http.StatusOK, "PUT", services(show.User)+"/slack", connections["slack"])
+		connect(bob, "discord")
+		bob.CreateRoomWith(`{"title":"Episode 1"` + inShow(rotunda.UserID(show.User)) + `}`)
+		bob.CreateTitledRoom("Personal")
+		wantPosted(m, chats, "discord", "Live now: Personal")
+		ada.Expect(http.StatusNoContent, "DELETE", path+"/team/"+bob.ID(), "")
+		bob.Expect(http.StatusForbidden, "DELETE", services(show.User)+"/slack", "")
+		ada.CreateRoomWith(`{"title":"Episode 2"` + inShow(rotunda.UserID(show.User)) + `}`)
+		wantPosted(m, chats, "slack", "Live now: Episode 1", "Live now: Episode 2")
+		ada.Expect(http.StatusNoContent, "DELETE", path, "")
+		m.Await("only Bob's endpoint is stored", func() bool { return announcementRows(m) == 1 })
 	})
 }
 

@@ -38,16 +38,22 @@ type Announcement struct {
 // Due returns the announcement that may be sent for a room now. Rooms that are restricted to regions have none, because the
 // services store messages anywhere.
 func Due(s *room.Summary, now time.Time) (a Announcement, due bool) {
-	a = Announcement{Owner: cmp.Or(s.Owner, s.Host), Room: s}
+	a = Announcement{Owner: cmp.Or(s.Show, s.Owner, s.Host), Room: s}
 	switch {
 	case s.State == room.Live && s.StartedAt != nil:
 		a.Kind, a.At = Live, *s.StartedAt
 	case s.State == room.Scheduled && s.StartsAt != nil && now.Before(*s.StartsAt):
 		a.Kind, a.At = Scheduled, s.CreatedAt
 	case s.Replay:
-		a.Kind, a.At, a.Owner = Replay, s.PublishedAt, cmp.Or(s.Publisher, s.Host)
+		a.Kind, a.At, a.Owner = Replay, s.PublishedAt, cmp.Or(s.Show, s.Publisher, s.Host)
 	}
 	return a, now.Sub(a.At) < Window && s.Listed() && !s.Locked && !s.ID.Fenced()
+}
+
+// Inherited reports whether the owner became the host of the room s only after the event. The owner's endpoints must not post it, because
+// another user chose its title.
+func (a Announcement) Inherited(s *room.State) bool {
+	return a.Kind != Replay && a.Owner == s.Host && s.HostSince.After(a.At)
 }
 
 // ID identifies the announcement on every node. It does not reveal the room's ID.
