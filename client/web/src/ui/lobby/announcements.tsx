@@ -57,7 +57,7 @@ function Announcements({ owner, close }: { owner: string; close: () => void }): 
   useEffect(() => void app.attempt(() => apply(app.api.request("GET", base))).then((loaded) => loaded || close()), []);
   if (connections === undefined) return null;
   if (step?.kind === "connect") {
-    const events = connections.find(({ service }) => service === step.service)?.events;
+    const events = connections.find(({ service }) => service === step.service)?.events ?? ["live"];
     return (
       <GoBack.Provider value={back}>
         <ConnectSheet owner={owner} service={step.service} save={(change) => save(step.service, { ...change, events }).then(back)} close={close} />
