@@ -198,9 +198,8 @@ func (s *State) decideMember(by, show, u rotunda.UserID, name string, role TeamR
 	return Fact{At: now, By: by, Show: show, User: u, Member: m}, nil
 }
 
-// writeTeam is like write, but decides on the latest teams, because a refusal is not retried.
+// writeTeam is write without a result. A refusal can depend on an outdated team, unless the caller has called Require or SyncTeams.
 func (s *Store) writeTeam(ctx context.Context, kind FactType, decide func(*State, time.Time) (Fact, error)) error {
-	s.SyncTeams(ctx)
 	_, err := s.write(ctx, kind, decide)
 	return err
 }
@@ -225,6 +224,7 @@ func (s *Store) Appoint(ctx context.Context, by, show, u rotunda.UserID, name st
 	if u.Valid() != nil || u.IsShow() {
 		return fmt.Errorf("user: %w: it must be the ID of a person", ErrInvalid)
 	}
+	s.SyncTeams(ctx)
 	return s.writeTeam(ctx, FactMember, func(st *State, now time.Time) (Fact, error) {
 		if len(st.Teams[show].Current()) == 0 {
 			return Fact{}, fmt.Errorf("show: %w", ErrUnknown)
@@ -260,16 +260,15 @@ func (s *Store) setInvitation(ctx context.Context, by, show rotunda.UserID, i In
 // Join makes u a host of the show whose invitation link has the key. A member keeps their role.
 // Errors: ErrNotOnTeam, ErrFull, ErrUnavailable, ErrUnknownOutcome.
 func (s *Store) Join(ctx context.Context, u rotunda.UserID, name string, show rotunda.UserID, key string) error {
-	if s.Require(ctx, u, show, TeamHost) == nil {
+	if show.IsShow() && s.Require(ctx, u, show, TeamHost) == nil {
 		return nil
 	}
-	_, err := s.write(ctx, FactMember, func(st *State, now time.Time) (Fact, error) {
+	return s.writeTeam(ctx, FactMember, func(st *State, now time.Time) (Fact, error) {
 		if i := st.Teams[show].Invitation; subtle.ConstantTimeCompare([]byte(i.Hash), []byte(invitationHash(key))) != 1 || now.After(i.Expires) {
 			return Fact{}, fmt.Errorf("%w: the invitation is wrong or has ended; ask an owner for a new one", ErrNotOnTeam)
 		}
 		return st.decideMember(u, show, u, name, max(TeamHost, st.Teams[show].Members[u].Role), now)
 	})
-	return err
 }
 
 // Redirect makes u's feed and calendar redirect to those of a show that u owns.
@@ -288,8 +287,7 @@ func (s *Store) EndRedirect(ctx context.Context, u rotunda.UserID) error {
 	if show, _ := s.MovedTo(u); show == "" {
 		return nil
 	}
-	_, err := s.write(ctx, FactMove, func(st *State, now time.Time) (Fact, error) {
+	return s.writeTeam(ctx, FactMove, func(st *State, now time.Time) (Fact, error) {
 		return Fact{At: now, By: u, User: u, Move: Move{Changed: after(st.Moves[u].Changed, now)}}, nil
 	})
-	return err
 }

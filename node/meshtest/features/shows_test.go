@@ -287,6 +287,7 @@ func TestShowAlwaysHasAnOwner(t *testing.T) {
 		bob.Expect(http.StatusForbidden, "PATCH", path, `{"name":"Mine"}`)
 		bob.Expect(http.StatusConflict, "DELETE", api.RoomPath(id, "/participants/"+ada.ID()), `{"everywhere":true}`)
 		cy.Expect(http.StatusForbidden, "POST", path+"/team", `{"key":"WRONG"}`)
+		cy.Expect(http.StatusForbidden, "POST", "/v1/shows/"+cy.ID()+"/team", `{"key":"WRONG"}`)
 		n.SignIn(token.Claims{User: ada.User, Role: rotunda.Speaker}).Expect(http.StatusForbidden, "GET", path, "")
 		ada.Expect(http.StatusOK, "PATCH", path, `{"name":"Ebb and Flow"}`)
 		awaitTexts(cy, "/v1/rooms?state=scheduled", `"showName":"Ebb and Flow"`)
