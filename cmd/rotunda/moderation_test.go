@@ -84,6 +84,12 @@ func TestModerationFromATerminal(t *testing.T) {
 	awaitOutput(t, there, "^revoked all links of (?i:grace hopper)", "hosts", "revoke", "Grace Hopper")
 	grace := awaitOutput(t, here, `(h_\w+) +(?i:grace hopper) +revoked +0`, "hosts")[1]
 	awaitOutput(t, here, "deleted .*"+grace, "users", "delete", grace, "--yes")
+	var show struct{ User string }
+	if err := ada.Call(t.Context(), "POST", "/v1/shows", map[string]string{"name": "Tide Tables"}, &show); err != nil {
+		t.Fatal(err)
+	}
+	awaitOutput(t, there, "^the owners of Tide Tables .* are now .*olga", "shows", "appoint", strings.ToUpper(show.User), "olga")
+	awaitOutput(t, here, show.User+` +Tide Tables +.*olga`, "shows")
 	awaitOutput(t, here, `(?m)voting +yes +yes$`, "log", "members")
 	if _, err := ada.Room(t.Context(), id); err != nil { // keeps the room loaded
 		t.Fatal(err)
