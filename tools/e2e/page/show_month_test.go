@@ -33,7 +33,7 @@ func (s *weeklyShow) link() string { return s.node + "/u/" + s.id }
 // TestAMonthOfAShow runs four weeks of a show with three hosts. Its founder, Ada, leaves and deletes her profile after week 2.
 // The nodes' clocks do not move, so each week's host starts the room early.
 func TestAMonthOfAShow(t *testing.T) {
-	expect(t, "401", "403", "404")
+	expect(t, "403", "404")
 	mesh := e2e.StartNode(t)
 	s := &weeklyShow{t: t, mesh: mesh, node: mesh.URLs[0], visitor: e2e.NewCaller(t, mesh.URLs[0], "A visitor")}
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
@@ -60,8 +60,9 @@ func TestAMonthOfAShow(t *testing.T) {
 
 	s.goesOn(bob, sam)
 	s.founderIsGone(sam)
+	bob.noErrors() // the node refuses his next requests
 	s.changesOwner(cyd, bob, sam, invitation)
-	for _, p := range []*page{ada, bob, cyd, sam} {
+	for _, p := range []*page{ada, cyd, sam} {
 		p.noErrors()
 	}
 }

@@ -49,7 +49,7 @@ function blankForm({ clock, lastName }: App, previous: View | undefined, show: s
 export function Create({ close, previous, show = previous?.show ?? "" }: { close: () => void; previous?: View; show?: string }): JSX.Element {
   const app = useApp();
   const [form, change, discard] = useDraft(`room ${previous?.id} ${show}`, () => blankForm(app, previous, show));
-  const shows = useOwnShows();
+  const shows = useOwnShows(true);
   const { name, draft, later, soundCheck, at, rule, within } = form;
   const checks = soundCheck && !later; // the room is scheduled for now, and its backstage is opened
   const timeZone = ownTimeZone();

@@ -152,7 +152,7 @@ function GuestSignOut({ close }: { close: () => void }): JSX.Element {
 export function DeleteProfileSheet({ close }: { close: () => void }): JSX.Element {
   const app = useApp();
   const [busy, run] = useBusy();
-  const shows = useOwnShows();
+  const shows = useOwnShows(true);
   const remove = async () => {
     await app.api.request("DELETE", "/v1/profile");
     await signOut().catch(() => undefined); // the cookie's token is already revoked

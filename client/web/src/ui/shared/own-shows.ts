@@ -23,7 +23,7 @@ export async function loadOwnShows({ api, state }: App): Promise<void> {
 }
 
 /** useOwnShows returns the user's shows. It fetches them when subject is truthy, and whenever that changes. */
-export function useOwnShows(subject: unknown = true): readonly Show[] {
+export function useOwnShows(subject: unknown): readonly Show[] {
   const app = useApp();
   const me = useStore(app.state, ({ identity }) => identity?.user);
   useStore(known);

@@ -32,14 +32,14 @@ export function TeamSheet({ show, close }: { show: Show; close: () => void }): J
         {show.team.map((member) => {
           const owner = member.role === "owner";
           return (
-            <li key={member.user} role="group" aria-label={nameOf(member)}>
+            <li key={member.user}>
               <Avatar user={member.user} name={nameOf(member)} picture={member.avatar ?? ""} />
               <span>
                 <bdi translate={false}>{nameOf(member)}</bdi>
                 <small class="soft">{owner ? text.shows.owner : text.roles.host}</small>
               </span>
               {manages && (!owner || owners > 1) && (
-                <div class="actions start">
+                <div class="actions start" role="group" aria-label={nameOf(member)}>
                   <button type="button" class="plain" disabled={busy} onClick={() => void change((api) => api.setRole(member.user, owner ? "host" : "owner"))}>
                     {owner ? text.shows.toHost : text.shows.toOwner}
                   </button>
