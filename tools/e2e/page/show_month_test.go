@@ -198,7 +198,7 @@ func (s *weeklyShow) recorded(room string) int {
 func (s *weeklyShow) founderLeaves(p *page) {
 	s.manages(p, "Team")
 	p.click(`//li[contains(., "Bob")]//button[contains(., "Make owner")]`, "Make owner")
-	p.sees("Make host")
+	p.sees("Change to host")
 	p.look("show-team")
 	s.manages(p, "Leave the team")
 	p.look("show-leave")

@@ -21,8 +21,8 @@ export function Shows(): JSX.Element {
   };
   const columns: Array<Column<ListedShow>> = [
     { name: "Show", cell: (show) => <User id={show.user} name={show.name} /> },
-    { name: "Owners", cell: members("owner") },
-    { name: "Hosts", cell: members("host") },
+    { name: "Owners", kind: "text", cell: members("owner") },
+    { name: "Hosts", kind: "text", cell: members("host") },
     {
       name: "Actions",
       kind: "actions",

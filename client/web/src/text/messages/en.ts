@@ -1027,7 +1027,7 @@ export default {
     teamLead: "Every member can schedule, start, moderate and publish the show's rooms. Owners also manage the show and its team.",
     owner: "Owner",
     toOwner: "Make owner",
-    toHost: "Make host",
+    toHost: "Change to host",
     remove: "Remove from team",
     removeLead: "{name} loses access to the show's private rooms and replays, and the invitation link stops working.",
     invite: "Invite a host",
