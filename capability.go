@@ -21,6 +21,8 @@ const (
 	CapabilityTranslation Capability = 17
 	// CapabilityShows nodes know teams and the rooms of shows. An older node would drop both when it compacts the log.
 	CapabilityShows Capability = 17
+	// CapabilityFeedRedirect nodes know people.Profile.PodcastRedirect. An older node would drop it when it edits the profile.
+	CapabilityFeedRedirect Capability = 17
 )
 
 // ReleaseMin is the oldest release from which a rolling upgrade is supported.

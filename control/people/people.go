@@ -65,7 +65,9 @@ type Profile struct {
 	PodcastEmail    string `json:"podcastEmail,omitempty"`    // published only in the user's podcast feed
 	PodcastCategory string `json:"podcastCategory,omitempty"` // one of podcastCategories; empty: the default
 	PodcastExplicit bool   `json:"podcastExplicit,omitempty"`
-	Kept            bool   `json:"kept,omitempty"` // the guest has a recovery key, so the profile does not expire
+	PodcastRedirect string `json:"podcastRedirect,omitempty"` // the URL to which the feed has moved
+	PodcastGUID     string `json:"podcastGuid,omitempty"`     // assigned once, by AssignPodcastGUID
+	Kept            bool   `json:"kept,omitempty"`            // the guest has a recovery key, so the profile does not expire
 }
 
 func (p Profile) expired(now time.Time) bool { return !p.Until.IsZero() && p.Until.Before(now) }

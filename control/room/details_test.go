@@ -161,7 +161,7 @@ func TestLinks(t *testing.T) {
 		"https://example.org/\x00":                    "",
 		"https://example.org/" + string([]byte{0xff}): "https://example.org/%FF",
 	} {
-		got, err := webLink(in)
+		got, err := WebLink(in)
 		if want == "" && !errors.Is(err, ErrInvalid) || want != "" && (err != nil || got != want) {
 			t.Errorf("%.60q: %q, %v; want %q", in, got, err, want)
 		}

@@ -88,7 +88,7 @@ func (s *State) Proposes(u rotunda.UserID) bool {
 }
 
 func (c ProposePin) decide(d *draft) error {
-	address, err := webLink(c.URL)
+	address, err := WebLink(c.URL)
 	if err != nil {
 		return err
 	}
@@ -120,8 +120,8 @@ func (c ProposePin) decide(d *draft) error {
 // ErrNotALink is the cause of a FieldError about a link.
 var ErrNotALink = errors.New("must be an http or https link")
 
-// webLink checks a link that people will be shown: absolute, http or https, a host, and nobody's password in it.
-func webLink(s string) (string, error) {
+// WebLink normalizes a link that a user has entered. It must be an http or https URL with a host and without a password.
+func WebLink(s string) (string, error) {
 	s = asPasted(strings.TrimSpace(s))
 	if s == "" || len(s) > URLMax {
 		return "", FieldError{"url", fmt.Errorf("%w of 1 to %d bytes", ErrNotALink, URLMax)}

@@ -31,6 +31,8 @@ type Recording struct {
 	Title string           `json:"title,omitempty"` // the room's title when recording first started
 	Nodes []rotunda.NodeID `json:"nodes,omitempty"` // nodes that store a part or a copy, most recent last; never changed in place
 
+	TimeZone string `json:"timeZone,omitempty"` // of the series when recording first started; an ended room no longer has the schedule
+
 	Announced time.Time `json:"announced,omitzero"`   // when a host last started recording; a resumption does not count
 	Runs      []Run     `json:"runs,omitempty"`       // never changed in place
 	Outages   []Outage  `json:"recoveries,omitempty"` // never changed in place
@@ -268,7 +270,7 @@ func (s *State) switchRecording(on bool, at time.Time, owner rotunda.UserID) {
 	s.endSuspension(at)
 	r := &s.Recording
 	if r.Since.IsZero() {
-		r.Title = s.Details.Title
+		r.Title, r.TimeZone = s.Details.Title, s.Series.Repeat.TimeZone
 		r.Owner, r.OwnerName = owner, s.stage[owner].Name
 	}
 	r.On, r.Since = on, at

@@ -50,6 +50,11 @@ func Host(base string, user rotunda.UserID) string {
 	return link
 }
 
+// Feed returns the URL of a host's podcast feed.
+func Feed(base string, user rotunda.UserID) string {
+	return base + "/feeds/" + url.PathEscape(string(user)) + ".xml"
+}
+
 // HostFile returns the URL of a file below a host's page.
 func HostFile(base string, user rotunda.UserID, name string) string {
 	return base + "/u/" + url.PathEscape(string(user)) + "/" + name

@@ -75,6 +75,10 @@ type Feature struct {
 	// including its erasure, and in every pass that looks for expired rooms. Expired data is deleted by Host.Expiry.
 	Prune func(ctx context.Context, s *room.State) error
 
+	// UserData adds what the feature stores about a user to their export: in the room s, or outside rooms if s is nil. It adds no key if
+	// there is nothing, and never another user's data.
+	UserData func(ctx context.Context, u rotunda.UserID, s *room.State, data map[string]any) error
+
 	// BackUp adds the feature's data that is not in the control log to a backup. It returns only errors that end the backup.
 	BackUp func(context.Context, Archive) error
 

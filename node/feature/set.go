@@ -117,6 +117,17 @@ func (s Set) BackUp(ctx context.Context, to Archive) error {
 	return nil
 }
 
+// UserData adds every feature's data about a user to an export.
+func (s Set) UserData(ctx context.Context, u rotunda.UserID, state *room.State, data map[string]any) error {
+	var errs []error
+	for _, f := range s {
+		if f.UserData != nil {
+			errs = append(errs, f.UserData(ctx, u, state, data))
+		}
+	}
+	return errors.Join(errs...)
+}
+
 // Pending reports whether any feature still needs a room's events up to a sequence number.
 func (s Set) Pending(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
 	return slices.ContainsFunc(s, func(f Feature) bool { return f.Pending != nil && f.Pending(ctx, id, upTo) })

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"rotunda"
@@ -43,6 +44,7 @@ type (
 		PodcastEmail    string `json:"podcastEmail,omitempty" example:"ada@example.org" doc:"The address in the user's podcast feed, if they have set one."`
 		PodcastCategory string `json:"podcastCategory" example:"Society & Culture" doc:"The category of the user's podcast feed."`
 		PodcastExplicit bool   `json:"podcastExplicit" example:"false" doc:"Whether the feed is marked as explicit."`
+		PodcastRedirect string `json:"podcastRedirect,omitempty" example:"https://example.org/feed.xml" doc:"The URL to which the feed redirects, if any."`
 	}
 	profileBody struct {
 		Name   *string `json:"name,omitempty" maxLength:"256" example:"Ada" doc:"At most 64 characters. Invisible characters are removed. If empty, the name in the token applies."`
@@ -53,6 +55,7 @@ type (
 
 		PodcastCategory *string `json:"podcastCategory,omitempty" maxLength:"64" example:"Science" doc:"A top-level category of Apple Podcasts, or empty."`
 		PodcastExplicit *bool   `json:"podcastExplicit,omitempty" example:"false" doc:"Whether the podcast feed is marked as explicit."`
+		PodcastRedirect *string `json:"podcastRedirect,omitempty" maxLength:"2048" example:"https://example.org/feed.xml" doc:"The feed's new URL, or empty."`
 	}
 	pictureCall struct {
 		RawBody []byte `contentType:"image/*" doc:"PNG, JPEG, GIF or WebP."`
@@ -142,7 +145,7 @@ func personOf(u rotunda.UserID, p people.Profile) Person {
 }
 
 func podcastOf(p people.Profile) PodcastSettings {
-	return PodcastSettings{PodcastEmail: p.PodcastEmail, PodcastCategory: p.Category(), PodcastExplicit: p.PodcastExplicit}
+	return PodcastSettings{PodcastEmail: p.PodcastEmail, PodcastCategory: p.Category(), PodcastExplicit: p.PodcastExplicit, PodcastRedirect: p.PodcastRedirect}
 }
 
 func (a *routes) listPeople(ctx context.Context, in *peopleCall) (*api.BodyOf[peopleBody], error) {
@@ -176,14 +179,23 @@ func (b profileBody) apply(p *people.Profile) {
 	assign(&p.PodcastEmail, b.PodcastEmail)
 	assign(&p.PodcastCategory, b.PodcastCategory)
 	assign(&p.PodcastExplicit, b.PodcastExplicit)
+	assign(&p.PodcastRedirect, b.PodcastRedirect)
 }
 
 func (a *routes) patchProfile(ctx context.Context, in *api.BodyOf[profileBody]) (*api.BodyOf[meBody], error) {
+	if to := in.Body.PodcastRedirect; to != nil && *to != "" && a.meshLacks(rotunda.CapabilityFeedRedirect) {
+		return nil, errNoRedirects
+	}
 	me, err := a.editProfile(ctx, in.Body.apply)
 	if err == nil && in.Body.Name != nil {
 		a.renameHost(ctx, me.Body.User, me.Body.Name)
 	}
 	return me, err
+}
+
+// meshLacks reports whether a live node lacks a capability.
+func (a *routes) meshLacks(c rotunda.Capability) bool {
+	return slices.ContainsFunc(a.cfg.Mesh.Members(), func(m rotunda.Member) bool { return m.State.Up() && m.Capability < c })
 }
 
 // renameHost gives a user's scheduled rooms their new name. A failure is only logged, because a room also gets the name when its host starts it.

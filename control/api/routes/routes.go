@@ -56,6 +56,7 @@ var (
 	errPictures     = errors.New("avatars are disabled on this node")
 	errCreator      = errors.New("a token with the room:create scope is required")
 	errNoShows      = errors.New("some nodes do not support shows")
+	errNoRedirects  = errors.New("some nodes do not support feed redirects")
 	errNoAttendance = errors.New("this node does not support attendance")
 )
 
@@ -68,6 +69,10 @@ var problems = []api.ProblemType{
 	},
 	{
 		Err: errNoShows, Status: 503, Type: "upgrading", Title: "Shows are available once every node of the mesh is upgraded",
+		RetryAfter: 5 * time.Second, Before: "wrong-room",
+	},
+	{
+		Err: errNoRedirects, Status: 503, Type: "upgrading", Title: "A feed can redirect once every node of the mesh is upgraded",
 		RetryAfter: 5 * time.Second, Before: "wrong-room",
 	},
 	{Err: errPictures, Status: 403, Type: "pictures-off", Title: "Avatars are disabled", Before: "wrong-room"},

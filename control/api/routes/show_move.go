@@ -142,6 +142,7 @@ func (a *routes) redirectToShow(ctx context.Context, user, show rotunda.UserID, 
 	from, _ := a.cfg.People.Profile(user)
 	if _, err := a.cfg.People.EditProfile(ctx, show, time.Time{}, func(p *people.Profile) {
 		p.PodcastCategory, p.PodcastExplicit = cmp.Or(p.PodcastCategory, from.PodcastCategory), p.PodcastExplicit || from.PodcastExplicit
+		p.PodcastGUID = cmp.Or(p.PodcastGUID, from.PodcastGUID)
 	}); err != nil {
 		return err
 	}

@@ -140,7 +140,7 @@ func (a *routes) createShow(ctx context.Context, in *api.BodyOf[profileBody]) (*
 		return nil, errCreator
 	case strings.TrimSpace(p.Name) == "":
 		return nil, errShowName
-	case slices.ContainsFunc(a.cfg.Mesh.Members(), func(m rotunda.Member) bool { return m.State.Up() && m.Capability < rotunda.CapabilityShows }):
+	case a.meshLacks(rotunda.CapabilityShows):
 		return nil, errNoShows
 	}
 	show, err := a.cfg.People.CreateShow(ctx, c.User, c.Name, p)

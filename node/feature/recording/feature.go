@@ -80,11 +80,12 @@ func open(h *feature.Host) (feature.Feature, error) {
 		keeping: keepConfig{h.Config.Recording.PublishedBytes(), st.Size, st.CutOut}, plays: newPlayCounter(h),
 	}
 	return feature.Feature{
-		API:    a.extension(),
-		Admin:  []admin.Handler{admin.Recordings.Handle(copies.list)},
-		Calls:  st.Calls(),
-		BackUp: copies.backUp,
-		Prune:  maintain(h, a.plays),
+		API:      a.extension(),
+		Admin:    []admin.Handler{admin.Recordings.Handle(copies.list)},
+		Calls:    st.Calls(),
+		BackUp:   copies.backUp,
+		UserData: a.userData,
+		Prune:    maintain(h, a.plays),
 		Run: func(ctx context.Context) error {
 			g, ctx := errgroup.WithContext(ctx)
 			g.Go(func() error { return st.Run(ctx) })

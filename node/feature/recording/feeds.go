@@ -23,6 +23,7 @@ import (
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/internal/roomlink"
+	"rotunda/internal/zoneinfo"
 	"rotunda/node/feature"
 	"rotunda/node/feature/recording/podcast"
 	"rotunda/node/feature/recording/store"
@@ -46,7 +47,8 @@ const (
 // all of its episodes or none, because directories delete an episode that is missing.
 type feeds struct {
 	host     *feature.Host
-	links    roomlink.Base // set when the route is registered
+	links    roomlink.Base                                                              // set when the route is registered
+	notesOf  func(*room.State, RecordedIndex, []rotunda.SSRC) (podcast.Notes, []credit) // likewise
 	outlines outlines
 	cache    *lru.Cache[rotunda.UserID, feed]
 	backlist *lru.Cache[rotunda.RoomID, cachedEpisode]
@@ -59,8 +61,14 @@ func newFeeds(h *feature.Host, s *store.Store) *feeds {
 	return &feeds{host: h, outlines: outlines{h, s}, cache: cache, backlist: backlist}
 }
 
-type cachedEpisode struct {
+// episode is an item of a feed, and the users whom it credits.
+type episode struct {
 	podcast.Episode
+	credits []credit
+}
+
+type cachedEpisode struct {
+	episode
 	seq     uint64 // of the room
 	expires time.Time
 }
@@ -69,6 +77,8 @@ type feed struct {
 	body    []byte
 	rooms   []*lobby.Entry // the rooms in the feed
 	profile people.Profile
+	movedTo string
+	credits []credit
 	expires time.Time
 }
 
@@ -86,8 +96,11 @@ func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		defer cancel()
 		return f.get(ctx, rotunda.UserID(name))
 	})
-	body, _ := loaded.([]byte)
+	found, _ := loaded.(feed)
+	h, sum := w.Header(), sha256.Sum256(found.body)
+	moved := redirects(r, roomlink.Feed(f.host.Config.HTTP.Public(), rotunda.UserID(name)), found)
 	switch {
+	case moved: // a redirect needs no episodes
 	case errors.Is(err, errFeedPending):
 		w.Header().Set("Retry-After", "60")
 		http.Error(w, "The recordings are not available yet.", http.StatusServiceUnavailable)
@@ -97,18 +110,23 @@ func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "", http.StatusInternalServerError)
 		return
 	}
-	h, sum := w.Header(), sha256.Sum256(body)
 	h.Set("Content-Type", "application/rss+xml; charset=utf-8")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Access-Control-Allow-Origin", "*")
 	h.Set("Cache-Control", "public, max-age="+strconv.Itoa(int(feedTTL/time.Second)))
+	if moved {
+		h.Set("Location", found.movedTo)
+		w.WriteHeader(http.StatusMovedPermanently)
+		_, _ = w.Write(found.body) // fails only if the client has disconnected
+		return
+	}
 	h.Set("ETag", fmt.Sprintf(`"%x"`, sum[:16]))
-	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(found.body))
 }
 
 // get returns a user's feed. A user without episodes gets a valid empty feed, because podcast apps unsubscribe after a
-// 404.
-func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
+// 404. After an error, the result still has the feed's new address.
+func (f *feeds) get(ctx context.Context, user rotunda.UserID) (feed, error) {
 	rooms, listed := f.published(ctx, user)
 	_ = f.host.People.Load(ctx, user) // while the log is unavailable, the cached profile applies
 	profile, _ := f.host.People.Profile(user)
@@ -116,23 +134,32 @@ func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 		profile = people.Profile{}
 	}
 	now := time.Now()
+	next := feed{rooms: rooms, profile: profile, movedTo: f.newAddress(user, profile), expires: now.Add(feedTTL)}
 	known, ok := f.cache.Get(user)
-	current := ok && known.profile == profile && slices.EqualFunc(known.rooms, rooms, sameVersion)
+	current := ok && known.profile == profile && known.movedTo == next.movedTo && slices.EqualFunc(known.rooms, rooms, sameVersion) &&
+		!f.revoked(user, known.credits)
 	if current && now.Before(known.expires) {
-		return known.body, nil
+		return known, nil
 	}
 	show, complete := podcast.Show{}, false
 	if listed {
-		show, complete = f.buildShow(ctx, user, rooms)
+		show, next.credits, complete = f.buildShow(ctx, user, rooms)
 	}
 	switch {
 	case !complete && current:
-		return known.body, nil
+		return known, nil
 	case !complete:
-		return nil, errFeedPending
+		return next, errFeedPending
 	}
+	if profile.PodcastGUID == "" && len(show.Episodes) > 0 && !f.host.People.Banned(user) {
+		next.profile.PodcastGUID = f.assignGUID(ctx, user)
+		next.movedTo = f.newAddress(user, next.profile)
+	}
+	show.GUID, show.MovedTo = next.profile.PodcastGUID, next.movedTo
 	show.Email, show.Category, show.Explicit = profile.PodcastEmail, profile.Category(), profile.PodcastExplicit
-	if len(show.Episodes) > 0 {
+	if user.IsShow() {
+		show.Name, show.Bio, show.Avatar = profile.Name, profile.Bio, string(profile.Avatar)
+	} else if len(show.Episodes) > 0 {
 		if name, _ := f.host.People.CurrentName(ctx, user, show.Name, rooms[0].CreatedAt); name == "" { // the profile was deleted since
 			show.Name = ""
 		}
@@ -140,10 +167,18 @@ func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 	}
 	var b bytes.Buffer
 	if err := podcast.Write(&b, f.host.Config.HTTP.Public(), show); err != nil {
-		return nil, err
+		return next, err
 	}
-	f.cache.Add(user, feed{b.Bytes(), rooms, profile, now.Add(feedTTL)})
-	return b.Bytes(), nil
+	next.body = b.Bytes()
+	f.cache.Add(user, next)
+	return next, nil
+}
+
+// revoked reports whether a user in cached show notes has been banned or deleted. Neither changes the sequence number of a room.
+func (f *feeds) revoked(owner rotunda.UserID, credits []credit) bool {
+	return slices.ContainsFunc(credits, func(c credit) bool {
+		return f.host.People.Banned(c.user) || f.host.Control.Directory.Barred(owner, c.user) || !f.host.People.Deleted(c.user).Before(c.at)
+	})
 }
 
 // published returns the public rooms whose recordings a user has published, the newest first. complete is false if older
@@ -161,10 +196,10 @@ func (f *feeds) published(ctx context.Context, user rotunda.UserID) (rooms []*lo
 func sameVersion(a, b *lobby.Entry) bool { return a.ID == b.ID && a.Seq == b.Seq }
 
 // buildShow returns the podcast of a user's published recordings. complete is false if an episode could not be read.
-func (f *feeds) buildShow(ctx context.Context, user rotunda.UserID, rooms []*lobby.Entry) (show podcast.Show, complete bool) {
+func (f *feeds) buildShow(ctx context.Context, user rotunda.UserID, rooms []*lobby.Entry) (show podcast.Show, credits []credit, complete bool) {
 	show.Host, show.Service = user, f.host.Config.Branding.Name
 	for batch := range slices.Chunk(rooms, feedReadsMax) {
-		episodes, errs := make([]podcast.Episode, len(batch)), make([]error, len(batch))
+		episodes, errs := make([]episode, len(batch)), make([]error, len(batch))
 		var reads sync.WaitGroup
 		for i, e := range batch {
 			reads.Go(func() {
@@ -182,24 +217,25 @@ func (f *feeds) buildShow(ctx context.Context, user rotunda.UserID, rooms []*lob
 			}
 			if err != nil {
 				f.host.Logger.Warn("cannot read an episode of a podcast feed", "room", batch[i].ID, "error", err)
-				return show, false
+				return show, nil, false
 			}
 			if len(show.Episodes) == 0 {
 				show.Name, show.Language = episodes[i].Author, batch[i].Language
 			}
 			episodes[i].Base = f.links.Of(batch[i].Origin)
-			show.Episodes = append(show.Episodes, episodes[i])
+			show.Episodes, credits = append(show.Episodes, episodes[i].Episode), append(credits, episodes[i].credits...)
 		}
 	}
-	return show, true
+	return show, credits, true
 }
 
 // olderEpisode is like episode, but uses the cache. A feed that is too long to be read within feedTimeout therefore
 // continues where its last attempt ended.
-func (f *feeds) olderEpisode(ctx context.Context, r *lobby.Entry, user rotunda.UserID) (podcast.Episode, error) {
+func (f *feeds) olderEpisode(ctx context.Context, r *lobby.Entry, user rotunda.UserID) (episode, error) {
 	now := time.Now()
-	if known, ok := f.backlist.Get(r.ID); ok && known.seq == r.Seq && now.Before(known.expires) && !r.RecordingExpired(now, f.host.Retention()) {
-		return known.Episode, nil
+	known, ok := f.backlist.Get(r.ID)
+	if ok && known.seq == r.Seq && now.Before(known.expires) && !r.RecordingExpired(now, f.host.Retention()) && !f.revoked(user, known.credits) {
+		return known.episode, nil
 	}
 	e, err := f.episode(ctx, r.ID, user)
 	if err == nil && !r.DurationPending {
@@ -209,7 +245,7 @@ func (f *feeds) olderEpisode(ctx context.Context, r *lobby.Entry, user rotunda.U
 }
 
 // episode describes a recording that user has published. The error wraps ErrNone if there is no such recording.
-func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.UserID) (e podcast.Episode, err error) {
+func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.UserID) (e episode, err error) {
 	s, err := f.host.Control.Get(ctx, id)
 	if err != nil {
 		return e, err
@@ -232,11 +268,16 @@ func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.Use
 		return e, store.ErrNone // it has never been listed, and may have no audio
 	}
 	if known {
-		e.Tags = tagsOf(s, o.index())
+		e.Notes, e.credits = f.notesOf(s, o.index(), o.Speakers)
 	} else {
-		o, e.Tags = estimate(s, o), tagsOf(s, RecordedIndex{})
+		o = estimate(s, o)
+		e.Notes, e.credits = f.notesOf(s, RecordedIndex{}, nil)
 	}
-	e.Room, e.Length, e.Description, e.Transcripts = id, o.Length, s.ReplayDescription(), f.transcriptLanguages(ctx, s)
+	e.Start = s.StartedAt.UTC()
+	if zone, err := zoneinfo.Load(s.Recording.TimeZone); err == nil {
+		e.Start = e.Start.In(zone)
+	}
+	e.Room, e.Length, e.Transcripts = id, o.Length, f.transcriptLanguages(ctx, s)
 	// The name has the room's own title, which a rename of the replay does not change.
 	e.File = strings.TrimSuffix(podcast.Tags{Title: s.Details.Title, Date: e.Date}.URLName(id)+"-"+r.AudioVersion(), "-")
 	if !o.Complete {

@@ -85,6 +85,11 @@ func (f RecordedFile) Size() (int64, error) {
 // quoteLead is how long a host may take to start talking about a question or a link after showing it.
 const quoteLead = 5 * time.Second
 
+// quoteCut reports whether the start of a question or a link that was shown at the given time was cut.
+func quoteCut(edit room.RecordingEdit, at time.Time) bool {
+	return edit.Cuts.Cover(at, at.Add(time.Millisecond)) || edit.Cuts.Cover(at.Add(quoteLead), at.Add(2*quoteLead))
+}
+
 // publicChapters returns a room's chapters, except those that quote a question or a pinned link whose start was cut or trimmed.
 func publicChapters(s *room.State) []room.Chapter {
 	quotes := map[int64]bool{} // by time, because an owner who edits the chapters keeps their times
@@ -101,8 +106,7 @@ func publicChapters(s *room.State) []room.Chapter {
 		first = min(1, len(all)) // the room's title
 	}
 	rest := slices.DeleteFunc(all[first:], func(c room.Chapter) bool {
-		cut := edit.Cuts.Cover(c.At, c.At.Add(time.Millisecond)) || edit.Cuts.Cover(c.At.Add(quoteLead), c.At.Add(2*quoteLead))
-		return quotes[c.At.UnixMilli()] && (cut || c.At.Add(quoteLead).Before(edit.Begins))
+		return quotes[c.At.UnixMilli()] && (quoteCut(edit, c.At) || c.At.Add(quoteLead).Before(edit.Begins))
 	})
 	return all[:first+len(rest)]
 }

@@ -30,6 +30,8 @@ type outline struct {
 	Skips    []store.Skip  `json:"skips,omitempty"`
 	Bytes    int64         `json:"bytes"` // of the Ogg file, without its comment header
 	Complete bool          `json:"complete"`
+
+	Speakers []rotunda.SSRC `json:"speakers,omitzero"` // nil if a release up to 0.9.0 stored the outline
 }
 
 // index returns the part of the file's index in which the outline can place chapters.
@@ -51,7 +53,7 @@ func outlineOf(f *os.File, r store.Room) (outline, error) {
 	_, complete := store.Describe(f)
 	return outline{
 		Audio: r.AudioVersion(), Began: index.Began, Length: index.Length, Skips: index.Skips[:min(len(index.Skips), outlineSkipsMax)],
-		Bytes: size - replaces + int64(len(head)-podcast.Tags{}.OggSize()), Complete: complete,
+		Bytes: size - replaces + int64(len(head)-podcast.Tags{}.OggSize()), Complete: complete, Speakers: RecordedIndex{Index: index}.speakers(),
 	}, err
 }
 
@@ -74,7 +76,7 @@ func (o outlines) get(ctx context.Context, id rotunda.RoomID, r store.Room) (fou
 		return found, false, err
 	}
 	known = row.Version != 0 && t.Decode(row, &found) == nil && found.Audio == r.AudioVersion() // a damaged row is replaced
-	if known && found.Complete {
+	if known && found.Complete && found.Speakers != nil {
 		return found, true, nil
 	}
 	cached, ok := o.cached(id, r)

@@ -16,6 +16,7 @@ import (
 	"rotunda/control/auth/token"
 	"rotunda/control/caption"
 	"rotunda/control/room"
+	"rotunda/internal/roomlink"
 	"rotunda/node/feature/recording/store"
 )
 
@@ -50,7 +51,7 @@ func (a *routes) extension() api.Extension {
 				Method: http.MethodGet, Path: "/feeds/{file}", Kind: api.Web, Compressed: true, Edge: api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
 			}, a.feeds.ServeHTTP)
 			if a.feeds != nil { // an edge only declares the routes
-				a.feeds.links = a.Links()
+				a.feeds.links, a.feeds.notesOf = a.Links(), a.notesOf
 			}
 		},
 		Problems: []api.ProblemType{
@@ -98,11 +99,13 @@ func (a *routes) register() {
 	a.registerBackfill()
 	a.registerDownloads()
 	a.registerTracks()
+	a.registerVoice()
 	a.registerOperator()
 	a.registerReports()
 	api.Register(a, api.Operation{
 		ID: "getRecordingIndex", Method: http.MethodGet, Path: root, Tag: tag, Summary: "Get a recording's index",
-		About: "Returns the recording's chapters, speaker turns, duration and expiry time. Available to everyone who can play the recording.", AcceptsToken: true, TokenInQuery: true, Consistency: api.Strict,
+		About:        "Returns the recording's chapters, speaker turns, show notes, duration and expiry time. Available to everyone who can play the recording.",
+		AcceptsToken: true, TokenInQuery: true, Consistency: api.Strict,
 		Errors: []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		Edge:   api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditDownload,
 	}, a.recordingIndex)
@@ -137,6 +140,8 @@ type (
 		Languages []string `json:"languages,omitempty" nullable:"false" doc:"The interpretation channels that have recorded audio. Select one with the lang parameter." example:"[\"es\"]"`
 
 		AllChapters []chapterName `json:"allChapters,omitempty" nullable:"false" doc:"All chapters, including those that trimming has removed. Only the recording's owner receives them."`
+
+		Notes string `json:"notes" doc:"The show notes in Markdown: the title, link, description, speakers, chapters and pinned links." example:"Spring tides"`
 
 		MP3 bool `json:"mp3,omitempty" doc:"Whether this node can make MP3 files." example:"true"`
 
@@ -348,7 +353,9 @@ func (a *routes) indexOf(ctx context.Context, in *recordingCall) (*recordingBody
 	for _, g := range index.Gaps {
 		gaps = append(gaps, recordingGap(g))
 	}
+	notes, _ := a.notesOf(s, index, index.speakers())
 	return &recordingBody{
+		Notes:       notes.Markdown(roomlink.Room(a.Links().Of(s.Origin), s.ID)),
 		MP3:         mp3Encoder(ctx) != "",
 		MP3Ready:    a.files.HasMP3(ctx, s, channel),
 		AllChapters: ownChapters(ctx, s), Languages: index.Languages, Gaps: gaps, Uploads: ownUploads(ctx, s, index), Cuts: ownCuts(ctx, s, index.Cuts),

@@ -100,10 +100,15 @@ func (a *routes) downloadTrack(ctx context.Context, in *speakerTrackCall) (api.S
 	if err != nil {
 		return nil, err
 	}
+	return a.sendTrack(ctx, s, rotunda.UserID(in.User), a.mayDownloadTracks), nil
+}
+
+// sendTrack responds with a user's track, for as long as allowed returns nil.
+func (a *routes) sendTrack(ctx context.Context, s *room.State, u rotunda.UserID, allowed func(*room.State, token.Claims) error) api.Stream {
 	who := api.ClaimsOf(ctx)
-	rule := untilWithdrawal(s, func(now *room.State) error { return a.mayDownloadTracks(now, who) })
+	rule := untilWithdrawal(s, func(now *room.State) error { return allowed(now, who) })
 	return a.Download(s, access.Download, rule, func(w http.ResponseWriter, r *http.Request) error {
-		f, name, err := a.files.Track(r.Context(), s, rotunda.UserID(in.User))
+		f, name, err := a.files.Track(r.Context(), s, u)
 		if errors.Is(err, store.ErrNoTrack) {
 			return fmt.Errorf("%w: %w", api.ErrNothingKept, err)
 		}
@@ -111,5 +116,5 @@ func (a *routes) downloadTrack(ctx context.Context, in *speakerTrackCall) (api.S
 			return a.recordingError(s, err)
 		}
 		return a.sendFile(w, r, f, FormatOpus, "attachment", name, nil)
-	}), nil
+	})
 }

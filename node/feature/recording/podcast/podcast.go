@@ -4,6 +4,7 @@ package podcast
 
 import (
 	"cmp"
+	"crypto/sha1"
 	"crypto/sha256"
 	"encoding/xml"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"net/url"
 	"strings"
 	"time"
+	"uuid"
 
 	"rotunda/internal/roomlink"
 
@@ -28,15 +30,17 @@ type Show struct {
 	Explicit bool
 	Bio      string // plain text; may be empty
 	Avatar   string // identifies the host's picture; empty: the service's cover is used
+	GUID     string // the podcast's permanent ID; empty if it has none yet
+	MovedTo  string // the URL that apps should use from now on; may be empty
 	Episodes []Episode
 }
 
 // Episode is the recording of one room.
 type Episode struct {
-	Tags
+	Notes
+	Start       time.Time // of the room, in the time zone of its series
 	Room        rotunda.RoomID
 	Base        string   // of the link to the room; empty: that of the feed
-	Description string   // plain text; empty: the title is used
 	File        string   // the last element of the audio's URL
 	Type        string   // the file's media type
 	Size        int64    // bytes
@@ -52,10 +56,37 @@ type Chapter struct {
 // description describes the show of a host who has no bio.
 const description = "Recordings of live audio rooms"
 
+// guidNamespace is the namespace of podcast:guid (https://podcasting2.org/docs/podcast-namespace/tags/guid).
+var guidNamespace = uuid.MustParse("ead4c236-bf58-58c6-a2c6-a6b28d128cb6")
+
+// GUID returns the podcast:guid of a podcast whose first feed has the given URL. It is a UUID of version 5 (RFC 9562 §5.5).
+func GUID(feed string) string {
+	_, name, _ := strings.Cut(strings.TrimRight(feed, "/"), "://")
+	sum := sha1.Sum(append(guidNamespace[:], name...))
+	sum[6], sum[8] = sum[6]&0x0f|0x50, sum[8]&0x3f|0x80
+	return uuid.UUID(sum[:16]).String()
+}
+
+// distinctTitles returns the titles of the episodes. Those that are equal get their date, or their time if that is equal too.
+func distinctTitles(episodes []Episode) []string {
+	titles, count := make([]string, len(episodes)), map[string]int{}
+	for _, layout := range []string{"", " (2006-01-02)", " (2006-01-02 15:04:05)"} {
+		next := map[string]int{}
+		for i, e := range episodes {
+			if count[titles[i]] != 1 {
+				titles[i] = e.Title + e.Start.Format(layout)
+			}
+			next[titles[i]]++
+		}
+		count = next
+	}
+	return titles
+}
+
 // Write writes the feed. base is the node's public URL, without a trailing slash.
 func Write(w io.Writer, base string, s Show) error {
 	name := cmp.Or(s.Name, s.Service, "Rotunda")
-	self := base + "/feeds/" + url.PathEscape(string(s.Host)) + ".xml"
+	self, titles := roomlink.Feed(base, s.Host), distinctTitles(s.Episodes)
 	page, cover := roomlink.Host(base, s.Host), itunesImage{Href: base + "/cover.png"}
 	if s.Avatar != "" { // directories need a file extension, and load a cover again only if its URL changes
 		cover.Href = roomlink.HostFile(base, s.Host, fmt.Sprintf("covers/%.8x.jpg", sha256.Sum256([]byte(s.Avatar+name))))
@@ -65,7 +96,7 @@ func Write(w io.Writer, base string, s Show) error {
 		Podcast: "https://podcastindex.org/namespace/1.0",
 		Channel: channel{
 			Self: selfLink{Href: self, Rel: "self", Type: "application/rss+xml"}, Title: name, Link: page,
-			Description: asHTML(cmp.Or(s.Bio, description)), Language: s.Language,
+			Description: asHTML(cmp.Or(s.Bio, description)), Language: s.Language, GUID: s.GUID, MovedTo: s.MovedTo,
 			Author: name, Image: cover, Explicit: s.Explicit, Category: category{s.Category}, Picture: image{cover.Href, name, page},
 		},
 	}
@@ -75,11 +106,11 @@ func Write(w io.Writer, base string, s Show) error {
 	if out.Channel.Language == "" {
 		out.Channel.Language = "en"
 	}
-	for _, e := range s.Episodes {
+	for n, e := range s.Episodes {
 		link := roomlink.Room(cmp.Or(e.Base, base), e.Room)
 		i := item{
-			Title: e.Title, Link: link, GUID: guid{"false", string(e.Room)}, Date: e.Date.UTC().Format(time.RFC1123Z), Duration: int(e.Length.Seconds()),
-			Description: asHTML(cmp.Or(e.Description, e.Title)),
+			Title: titles[n], Link: link, GUID: guid{"false", string(e.Room)}, Date: e.Date.UTC().Format(time.RFC1123Z), Duration: int(e.Length.Seconds()),
+			Description: cmp.Or(e.html(), asHTML(e.Title)),
 			Sound:       enclosure{base + "/v1/rooms/" + string(e.Room) + "/recording/files/" + e.File, e.Size, e.Type},
 		}
 		if len(e.Chapters) > 0 {
@@ -134,6 +165,8 @@ type (
 		Image       itunesImage `xml:"itunes:image"`
 		Explicit    bool        `xml:"itunes:explicit"`
 		Category    category    `xml:"itunes:category"`
+		GUID        string      `xml:"podcast:guid,omitempty"`
+		MovedTo     string      `xml:"itunes:new-feed-url,omitempty"`
 		Items       []item      `xml:"item"`
 	}
 	owner struct {

@@ -15,7 +15,7 @@ import (
 func TestFeed(t *testing.T) {
 	var b bytes.Buffer
 	err := Write(&b, "https://fra-1.example.org", Show{Host: "g_ada", Name: "Ada & <friends>", Language: "de", Category: "Arts", Episodes: []Episode{{
-		Room: "k3v9q7m2x4ab", Description: "<script>\nA & B", File: "2026-03-04-ebb-flow-k3v9q7m2x4ab.opus", Type: "audio/ogg", Size: 1234,
+		Room: "k3v9q7m2x4ab", Language: "de", Description: "<script>\nA & B", File: "2026-03-04-ebb-flow-k3v9q7m2x4ab.opus", Type: "audio/ogg", Size: 1234,
 		Tags: Tags{
 			Title: "Ebb < flow", Date: time.Date(2026, 3, 4, 5, 6, 7, 0, time.FixedZone("", 3600)), Length: 3723500 * time.Millisecond,
 			Chapters: []Chapter{{0, "Welcome"}, {3661 * time.Second, `"The moon"`}},
@@ -29,7 +29,7 @@ func TestFeed(t *testing.T) {
 		`<itunes:image href="https://fra-1.example.org/cover.png">`, `<atom:link href="https://fra-1.example.org/feeds/g_ada.xml" rel="self" type="application/rss+xml">`,
 		`<title>Ebb &lt; flow</title>`, `<guid isPermaLink="false">k3v9q7m2x4ab</guid>`, `<pubDate>Wed, 04 Mar 2026 04:06:07 +0000</pubDate>`, `<itunes:duration>3723</itunes:duration>`,
 		`<enclosure url="https://fra-1.example.org/v1/rooms/k3v9q7m2x4ab/recording/files/2026-03-04-ebb-flow-k3v9q7m2x4ab.opus" length="1234" type="audio/ogg">`,
-		`<description>&amp;lt;script&amp;gt;&lt;br&gt;A &amp;amp; B</description>`,
+		`<description>&amp;lt;script&amp;gt;&lt;br&gt;A &amp;amp; B&lt;p&gt;Kapitel`,
 		`<psc:chapter start="01:01:01.000" title="&#34;The moon&#34;">`,
 	} {
 		if !strings.Contains(b.String(), want) {

@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"rotunda"
+	"rotunda/control/sanitize"
 	"rotunda/node/audio/opus/ogg"
 )
 
@@ -48,31 +49,20 @@ func line(s string) string {
 // FileName returns a name without extension that is unique to the room and safe on every file system: the date, the title's
 // letters and digits, and the room's id.
 func (t Tags) FileName(id rotunda.RoomID) string {
-	return t.name(id, inFileName)
+	return strings.TrimSuffix(t.Date.UTC().Format(time.DateOnly)+"-"+sanitize.Slug(t.Title, slugMax), "-") + "-" + string(id)
 }
 
 // URLName is like FileName, but has only ASCII characters. Some podcast clients do not decode escapes in URLs.
 func (t Tags) URLName(id rotunda.RoomID) string {
-	return t.name(id, func(r rune) bool { return r >= 'a' && r <= 'z' || r >= '0' && r <= '9' })
-}
-
-func (t Tags) name(id rotunda.RoomID, keep func(rune) bool) string {
-	return strings.TrimSuffix(t.Date.UTC().Format(time.DateOnly)+"-"+slug(t.Title, slugMax, keep), "-") + "-" + string(id)
+	t.Title = strings.Join(strings.FieldsFunc(strings.ToLower(t.Title), func(r rune) bool { return r > unicode.MaxASCII }), " ")
+	return t.FileName(id)
 }
 
 // TrackName is like FileName for the separate track of the speaker t.Author. It shortens the title to make room for the
 // speaker's name.
 func (t Tags) TrackName(id rotunda.RoomID) string {
-	t.Title = slug(t.Title, slugMax/2, inFileName)
-	return strings.TrimRight(t.FileName(id)+"-"+slug(t.Author, slugMax/2, inFileName), "-")
-}
-
-func inFileName(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) || unicode.IsMark(r) }
-
-// slug returns up to limit characters of text in lower case, with a hyphen for each run of characters that it does not keep.
-func slug(text string, limit int, keep func(rune) bool) string {
-	runes := []rune(strings.Join(strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !keep(r) }), "-"))
-	return string(runes[:min(len(runes), limit)])
+	t.Title = sanitize.Slug(t.Title, slugMax/2)
+	return strings.TrimRight(t.FileName(id)+"-"+sanitize.Slug(t.Author, slugMax/2), "-")
 }
 
 var errNotOpus = errors.New("not an Ogg Opus file with a one-page comment header")
