@@ -6,6 +6,7 @@ import (
 	"rotunda/node/feature/bots"
 	"rotunda/node/feature/captions"
 	"rotunda/node/feature/evidence"
+	"rotunda/node/feature/export"
 	"rotunda/node/feature/hls"
 	"rotunda/node/feature/operator"
 	"rotunda/node/feature/playback"
@@ -33,5 +34,6 @@ func Features() []feature.Definition {
 		playback.Feature(),
 		evidence.Feature(),
 		hls.Feature(),
+		export.Feature(),
 	}
 }

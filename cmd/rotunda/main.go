@@ -159,7 +159,7 @@ The exit status is 0 on success, 1 on a runtime error, and 2 on invalid usage or
 	root.SetErr(t.Err)
 	root.SetIn(t.In)
 	root.AddGroup(
-		&cobra.Group{ID: "run", Title: "Run:"}, &cobra.Group{ID: "hear", Title: "Speak and listen:"},
+		&cobra.Group{ID: "run", Title: "Run:"}, &cobra.Group{ID: "hear", Title: "Speak, listen and export:"},
 		&cobra.Group{ID: "operate", Title: "Operate a mesh:"}, &cobra.Group{ID: "keys", Title: "Keys and tokens:"},
 	)
 	add := func(group string, verbs ...*cobra.Command) {

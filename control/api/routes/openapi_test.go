@@ -73,6 +73,7 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 		"/v1/rooms/{room}/rotation/extend": "post", "/v1/rooms/{room}/reports": "post", "/v1/rooms/{room}/log": "get",
 		"/v1/operator/reports/{report}/evidence": "get", "/v1/operator/reports/{report}/evidence/{id}": "get", "/v1/operator/rooms/{room}/takedown": "post",
 		"/v1/operator/rooms/{room}/stats": "get", "/v1/operator/users/{user}": "delete",
+		"/v1/hosts/{user}/export": "get", "/v1/operator/users/{user}/data": "get", "/v1/operator/rooms/{room}/voices/{user}": "get",
 		"/v1/hosts/{user}/reports": "post", "/v1/rooms/{room}/replay/reports": "post",
 		"/v1/reports": "get", "/v1/people": "get", "/v1/profile": "delete get patch", "/v1/profile/avatar": "delete put",
 		"/v1/shows": "get post", "/v1/shows/{show}": "delete get patch", "/v1/shows/{show}/avatar": "delete put", "/v1/shows/{show}/move": "post",

@@ -19,7 +19,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 		Node: h.Config.ID, Rooms: h.Control, Table: h.Log.Table, Connected: h.Rooms.Attendees, Forgotten: h.People.Forgotten,
 		Now: h.Mesh.Now, Horizon: h.Expiry.Horizon, Logger: h.Logger,
 	})
-	return feature.Feature{API: s.extension(), Prune: s.Prune, Run: s.Run}, nil
+	return feature.Feature{API: s.extension(), Prune: s.Prune, UserData: s.userData, Run: s.Run}, nil
 }
 
 func (s *Service) extension() api.Extension {

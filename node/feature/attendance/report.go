@@ -2,6 +2,7 @@ package attendance
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -52,6 +53,21 @@ func (s *Service) Report(ctx context.Context, state *room.State) (Report, error)
 	r := Report{Expires: state.RetainedFrom().Add(Retention)}
 	r.Attendees, r.Truncated = merge.Result()
 	return r, nil
+}
+
+// userData implements feature.Feature.UserData.
+func (s *Service) userData(ctx context.Context, u rotunda.UserID, state *room.State, data map[string]any) error {
+	if state == nil {
+		return nil
+	}
+	r, err := s.Report(ctx, state)
+	if errors.Is(err, ErrNotKept) || errors.Is(err, ErrNotOver) {
+		return nil
+	}
+	if i := slices.IndexFunc(r.Attendees, func(a ledger.Attendee) bool { return a.User == u }); i >= 0 {
+		data["attendance"] = attendanceEntryOf(r.Attendees[i])
+	}
+	return err
 }
 
 func (s *Service) expired(state *room.State) bool { return s.cfg.Now().Sub(state.EndedAt) > Retention }

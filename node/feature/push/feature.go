@@ -26,7 +26,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 		Horizon: func() time.Time { return h.Expiry.Horizon().Time },
 		Now:     h.Mesh.Now, Dependencies: h.Dependencies, Metrics: h.Metrics, Logger: h.Logger,
 	})
-	return feature.Feature{API: n.extension(), AutoStreams: []rotunda.RoomID{KeyStream, JobStream}, Run: n.Run}, nil
+	return feature.Feature{API: n.extension(), AutoStreams: []rotunda.RoomID{KeyStream, JobStream}, UserData: n.userData, Run: n.Run}, nil
 }
 
 func (n *Notifier) extension() api.Extension {

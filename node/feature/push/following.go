@@ -198,3 +198,15 @@ func (n *Notifier) save(ctx context.Context, old, usage eventlog.Row, r record) 
 func without(keys, other []string) []string {
 	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { _, found := slices.BinarySearch(other, key); return found })
 }
+
+// userData implements feature.Feature.UserData. Unlike Following, it does not count as a visit of the user.
+func (n *Notifier) userData(ctx context.Context, u rotunda.UserID, s *room.State, data map[string]any) error {
+	if s != nil {
+		return nil
+	}
+	r, err := n.update(ctx, u, func(*record) error { return nil })
+	if r.count() > 0 {
+		data["following"] = r.following()
+	}
+	return err
+}

@@ -29,7 +29,7 @@ func remoteRoutes(r *api.Router) { new(service).extension().Routes(r) }
 func open(h *feature.Host) (feature.Feature, error) {
 	sv := &service{host: h, replicas: map[rotunda.RoomID]*replica{}}
 	h.Rooms.Observe(sv.observe)
-	return feature.Feature{API: sv.extension(), Prune: sv.prune, Provides: sv}, nil
+	return feature.Feature{API: sv.extension(), Prune: sv.prune, UserData: sv.userData, Provides: sv}, nil
 }
 
 func (sv *service) extension() api.Extension {

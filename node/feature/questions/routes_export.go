@@ -6,7 +6,9 @@ import (
 	"strconv"
 	"time"
 
+	"rotunda"
 	"rotunda/control/api"
+	"rotunda/control/room"
 	"rotunda/node/feature/questions/board"
 )
 
@@ -72,6 +74,18 @@ func (a *routes) exportPolls(ctx context.Context, in *api.RoomCall) (*api.CSV, e
 		}
 	}
 	return api.CSVFile("polls-"+string(c.state.ID), records), nil
+}
+
+// userData implements feature.Feature.UserData.
+func (sv *service) userData(ctx context.Context, u rotunda.UserID, s *room.State, data map[string]any) error {
+	if s == nil {
+		return nil
+	}
+	b, err := sv.store(s.ID).read(ctx, questionPrefix, sv.damaged)
+	if own := b.By(u); len(own) > 0 {
+		data["questions"] = own
+	}
+	return err
 }
 
 func timestamp(t time.Time) string {

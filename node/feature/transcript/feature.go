@@ -27,7 +27,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 			Routes:   func(r *api.Router) { (&routes{r, s, recordings}).register() },
 			Problems: []api.ProblemType{api.Unknown(ErrUnknownLine), api.Unknown(ErrUnknownLanguage)},
 		},
-		Prune: s.Prune, Run: s.Run, Provides: feature.Transcripts(s),
+		Prune: s.Prune, UserData: s.userData, Run: s.Run, Provides: feature.Transcripts(s),
 	}, nil
 }
 

@@ -147,6 +147,7 @@ func (r *accessRoom) request(route, caller string) (*http.Request, error) {
 		path = strings.Replace(path, "{user}", r.users["host"].ID(), 1)
 	}
 	path = strings.Replace(path, "/tracks/{user}", "/tracks/"+r.users["speaker"].ID(), 1) // the only user with recorded audio
+	path = strings.Replace(path, "/voices/{user}", "/voices/"+r.users["speaker"].ID(), 1)
 	address := strings.NewReplacer(
 		"~", "/v1/rooms/"+r.id, "{room}", r.id, "{title}", r.title, "{user}", r.users["target"].ID(), "{file}", r.users["owner"].ID()+".xml", "{pin}", "p1",
 		"{budget}", "none", "{show}", r.show, "{service}", "slack",
