@@ -17,7 +17,7 @@ var long = []string{
 	"TestPageHostTools", "TestPageHostOnPhone", "TestPageModes", "TestPageHandoff", "TestPageModerationReasons", "TestPageScheduledRoom",
 	"TestPageInterpretation", "TestPageLobby", "TestPageMuteIsAlwaysWithinReach",
 	// TestPageReplay, TestNothingIsRecordedOrPublishedUnnoticed and node/meshtest/features.
-	"TestRecordAndReplay", "TestPageKeptReplay", "TestPageTranscript",
+	"TestRecordAndReplay", "TestPageKeptReplay", "TestPageTranscript", "TestPageHostLeaves",
 	// offers.test.ts, control/room, control/auth/oidc and node/feature/recording.
 	"TestPageTurnsOfferWhatWorks", "TestPageRefusesInSentences", "TestReplayAfterAMove", "TestAccountsOnlyOffers",
 	// TestPagePrivateSeries, control/api/routes and node/meshtest.

@@ -64,7 +64,7 @@ export class PageApi extends Api {
     return this.request("GET", "/v1/profile");
   }
 
-  editProfile(change: Partial<Pick<OwnProfile, "name" | "bio" | "hidden" | "podcastEmail" | "podcastCategory" | "podcastExplicit">>): Promise<OwnProfile> {
+  editProfile(change: Partial<Pick<OwnProfile, "name" | "bio" | "hidden" | Extract<keyof OwnProfile, `podcast${string}`>>>): Promise<OwnProfile> {
     // The API would delete the name, but the page shows one for every user.
     if (change.name?.trim() === "") return Promise.reject(Object.assign(new Problem(422, "the name is blank", "invalid"), { code: "blank", field: "name" }));
     return this.request("PATCH", "/v1/profile", change);

@@ -33,6 +33,8 @@ export interface Recorded {
   chapters: Chapter[];
   /** All chapters, including those outside the trim. Only the owner receives them. */
   allChapters?: ChapterName[];
+  /** The show notes, in Markdown. */
+  notes?: string;
   pauses: Span[];
   /**
    * The silences and cuts that were removed, in file order. Each entry means that `length` seconds were removed at position

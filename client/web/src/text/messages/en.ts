@@ -851,6 +851,8 @@ export default {
     unlisted: "The room is unlisted, so only people with the link can find it.",
     tracks: "Separate tracks",
     tracksLead: "One file for each speaker, for editing. All have the same start and length.",
+    copyNotes: "Copy show notes",
+    notesCopied: "Show notes copied.",
     passage: "Share a passage",
     passageLead: "Drag the handles to choose the passage.",
     passageStart: "Start of the passage",
@@ -1004,6 +1006,9 @@ export default {
     emailLead: "Spotify sends its verification code here. Anyone can read the address in your feed until you remove it.",
     category: "Category",
     explicit: "Explicit content",
+    move: "Move to another service",
+    redirect: "New address of the feed",
+    redirectLead: "Podcast apps switch to this address permanently, so check that the new feed has your episodes.",
     noMP3: "Your feed has no MP3 files, so Apple Podcasts and Spotify will refuse it. Ask this site's operator to install ffmpeg.",
   },
 
@@ -1094,6 +1099,13 @@ export default {
       gone: "The service says that this webhook or channel does not exist.",
       rejected: "The service refused the last message. Check that the webhook or token may post there.",
     },
+  },
+
+  exporting: {
+    title: "Export rooms and replays",
+    lead: "To download the audio, transcripts and notes, install Rotunda on your computer and run this command with your export link.",
+    copy: "Copy export link",
+    warning: "Keep it private, because anyone who has it can act as you.",
   },
 
   podcastCategories: {

@@ -4,6 +4,7 @@ import type { OwnProfile } from "../../client/core/api.ts";
 import type { Show, ShowEdit } from "../../client/core/shows.ts";
 import { ShowApi } from "../../client/core/shows.ts";
 import { locale, text } from "../../text/text.ts";
+import { ExportLink } from "../settings/export-link.tsx";
 import { CheckField } from "../shared/check-field.tsx";
 import { useDraft } from "../shared/draft.ts";
 import { SubmitFooter } from "../shared/footers.tsx";
@@ -41,11 +42,11 @@ export function PodcastSettings({ show, withoutMP3 }: { show: Show | undefined; 
   useEffect(() => void (show ?? app.attempt(async () => setProfile(await app.api.profile()))), []);
   const save = (fields: ShowEdit) => (show ? new ShowApi(app.api, show.user).edit(fields) : app.api.editProfile(fields));
   if (profile === null) return null;
-  const { podcastEmail = "", podcastCategory, podcastExplicit } = { ...profile, ...edits };
+  const { podcastEmail = "", podcastCategory, podcastExplicit, podcastRedirect = "" } = { ...profile, ...edits };
   const submit = (event: Event) => {
     event.preventDefault();
     void run(async () => {
-      setProfile(await save({ podcastEmail, podcastCategory, podcastExplicit }));
+      setProfile(await save({ podcastEmail, podcastCategory, podcastExplicit, podcastRedirect }));
       discard();
       app.note(text.replay.saved);
     });
@@ -71,6 +72,22 @@ export function PodcastSettings({ show, withoutMP3 }: { show: Show | undefined; 
         <input type="email" dir="ltr" maxLength={254} value={podcastEmail} onInput={(event) => change({ podcastEmail: event.currentTarget.value })} />
         <small class="soft">{text.hostPage.emailLead}</small>
       </label>
+      <details class="fold" open={Boolean(profile.podcastRedirect)}>
+        <summary>{text.hostPage.move}</summary>
+        <label class="field">
+          <span>{text.hostPage.redirect}</span>
+          <input
+            name="redirect"
+            inputMode="url"
+            dir="ltr"
+            maxLength={2048}
+            value={podcastRedirect}
+            onInput={(event) => change({ podcastRedirect: event.currentTarget.value })}
+          />
+          <small class="soft">{text.hostPage.redirectLead}</small>
+        </label>
+      </details>
+      <ExportLink owner={profile.user} />
       <SubmitFooter form="podcast-form" busy={busy} label={text.create.save} />
     </form>
   );

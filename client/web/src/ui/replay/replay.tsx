@@ -277,6 +277,7 @@ function Recording({ session, view, recorded, original, language, edition, edito
           moment={link(momentOf(recorded, playback.position))}
           opus={download}
           mp3={mp3()}
+          loadNotes={async () => (await session.api.recorded()).notes}
           choosePassage={unplayable || recorded.duration <= trimMin ? null : () => open("passage")}
           close={() => open(null)}
         >

@@ -11,6 +11,7 @@ import { useDraft } from "../shared/draft.ts";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { HostLink } from "../shared/host-link.tsx";
 import { nameMax } from "../shared/name.tsx";
+import { ExportLink } from "./export-link.tsx";
 import { isOwnGuest } from "./guest.ts";
 import { RecoverySheet } from "./recovery.tsx";
 import { squareOf } from "./square.ts";
@@ -134,6 +135,7 @@ export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close:
             </button>
           </>
         )}
+        {profile && <ExportLink owner={profile.user} />}
         {(profile || failed) && (
           <button type="button" class="plain" onClick={() => open("sign-out")}>
             {text.devices.signOut}

@@ -96,12 +96,12 @@ export function useAnnouncement(words: string, subject: unknown = words): void {
 }
 
 /** useCopy returns a function that copies a link, or shows it if the browser forbids that. The note ends with the warning, if there is one. */
-export function useCopy(warning = ""): (link: string) => Promise<void> {
+export function useCopy(warning = "", done = text.share.copied): (link: string) => Promise<void> {
   const app = useApp();
   return async (link) => {
     try {
       await navigator.clipboard.writeText(link);
-      app.note(`${text.share.copied} ${warning}`.trim());
+      app.note(`${done} ${warning}`.trim());
     } catch {
       app.note(`${link} ${warning}`.trim()); // then at least it can be read
     }
