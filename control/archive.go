@@ -21,8 +21,6 @@ const (
 	endedListedMax = 500
 	// pendingFor is how long an ended room stays in the directory while its recording or attendance report is not ready.
 	pendingFor = 24 * time.Hour
-	// publishedFor is how long a room stays in the directory after its replay is published, so that the replay can be announced.
-	publishedFor = 10 * time.Minute
 	// archiveWorkers is the number of rooms that are archived concurrently. archiveFor limits the duration of a scan.
 	archiveWorkers = 4
 	archiveFor     = retainEvery * 2 / 3
@@ -31,7 +29,7 @@ const (
 // needsDirectory reports whether nodes still derive bans or work from an ended room's entry in the directory.
 func needsDirectory(s *Summary, now time.Time) bool {
 	pending := s.AttendancePending || s.Recorded && !s.RecordingReady
-	return len(s.Barred) > 0 || s.Repeat.Rule != "" || pending && now.Sub(*s.EndedAt) < pendingFor || now.Sub(s.PublishedAt) < publishedFor
+	return len(s.Barred) > 0 || s.Repeat.Rule != "" || pending && now.Sub(*s.EndedAt) < pendingFor
 }
 
 // overflow returns the ended rooms that exceed the directory's limit, oldest first.
@@ -54,7 +52,8 @@ func (m *maintenance) archiveOverflow(ctx context.Context, r *retentionState) {
 		if ctx.Err() != nil || m.cfg.Now().Sub(began) > archiveFor || began.Sub(*e.EndedAt) < finalizeAfter {
 			break
 		}
-		if began.Before(r.skipUntil[e.ID]) || !m.responsibleFor(e.ID) {
+		justPublished := began.Sub(e.PublishedAt) < finalizeAfter // announcements find a new replay only in the directory
+		if justPublished || began.Before(r.skipUntil[e.ID]) || !m.responsibleFor(e.ID) {
 			continue
 		}
 		compacted := r.finalized[e.ID] == e.Seq

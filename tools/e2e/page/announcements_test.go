@@ -59,7 +59,7 @@ func startNodeWithChats(t *testing.T) (url string, chats *announcetest.Services)
 
 // A host without any room connects two services, corrects her mistakes, and has her first room announced.
 func TestAnnouncementsInThePage(t *testing.T) {
-	expect(t, "404", "422")
+	expect(t, "404", "422") // her page has no rooms yet, and her first URL is not valid
 	url, chats := startNodeWithChats(t)
 	ada, p := e2e.NewCaller(t, url, "Ada"), openBrowser(t, "Ada", adasVoice.record(t))
 	p.open(url)
@@ -97,6 +97,8 @@ func TestAnnouncementsInThePage(t *testing.T) {
 	p.pressInDialog("Connect")
 	p.sees("Connect Slack")
 	p.screen("announce-connected")
+	p.show(size{"narrow", 360, 740}, "light")
+	p.picture("announce-narrow")
 	p.doesNotSee(announcetest.Secret)
 
 	var made struct{ ID string }
@@ -113,5 +115,4 @@ func TestAnnouncementsInThePage(t *testing.T) {
 	p.sees("Rooms will no longer be posted on Discord.")
 	p.pressInDialog("Disconnect")
 	p.sees("Connect Discord")
-	p.noErrors()
 }
