@@ -79,11 +79,25 @@ const languages = outputs.filter(([, { entryPoint }]) => entryPoint?.startsWith(
 const filesOfPart = (source) => [...withImports(entryOf(source))].filter((file) => !withImports(script).has(file));
 const rests = outputs.filter(([, { entryPoint }]) => entryPoint?.startsWith("rest:")).map(([file]) => file);
 const url = (file) => `/${relative(file)}`;
-const byLanguage = (files) => JSON.stringify(Object.fromEntries(files.map((file) => [path.basename(file).slice(0, 2), url(file)])));
+const languageOf = (file) => path.basename(file).replace(/(-rest)?-\w+\.js$/, "");
+const byLanguage = (files) => JSON.stringify(Object.fromEntries(files.map((file) => [languageOf(file), url(file)])));
 const catalogues = await Promise.all(
-  languages.toSorted().map(async (file) => [path.basename(file).slice(0, 2), await readCatalogue(path.join(here, metafile.outputs[file].entryPoint))]),
+  languages.toSorted().map(async (file) => [languageOf(file), await readCatalogue(path.join(here, metafile.outputs[file].entryPoint))]),
 );
 const inEachLanguage = (pick) => JSON.stringify(Object.fromEntries(catalogues.map(([language, catalogue]) => [language, pick(catalogue)])));
+// The warning about an old browser is a separate script, so that its translations are not part of the first load.
+const oldBrowser = await build({
+  entryPoints: [path.join(here, "src/old-browser.ts")],
+  absWorkingDir: here,
+  outdir: path.join(dist, "assets"),
+  entryNames: "[name]-[hash]",
+  bundle: true,
+  minify: true,
+  format: "iife",
+  target: "es2017",
+  define: { TOO_OLD: inEachLanguage(({ browser }) => browser.tooOld) },
+  metafile: true,
+});
 const start = await build({
   entryPoints: [path.join(here, "src/start.ts")],
   bundle: true,
@@ -97,7 +111,7 @@ const start = await build({
     RESTS: byLanguage(rests),
     LOBBY: JSON.stringify(filesOfPart("src/ui/lobby/lobby.tsx").map(url)),
     REPLAY: JSON.stringify(filesOfPart("src/ui/replay/replay.tsx").map(url)),
-    TOO_OLD: inEachLanguage(({ browser }) => browser.tooOld),
+    OLD_BROWSER: JSON.stringify(url(entryOf("src/old-browser.ts", Object.entries(oldBrowser.metafile.outputs)))),
   },
 });
 // These files have stable names, because other pages load them or the node inlines them.

@@ -48,7 +48,7 @@ export function splitLanguages(referenced) {
     setup({ onLoad, onResolve }) {
       onResolve({ filter: /^rest:/ }, (asked) => ({ path: `${path.parse(asked.importer).name}-rest`, namespace: "rest", pluginData: asked.pluginData }));
       onLoad({ filter: /./, namespace: "rest" }, (file) => ({ contents: `export default ${JSON.stringify(file.pluginData)}` }));
-      onLoad({ filter: /text.messages.[a-z]+\.(json|ts)$/, namespace: "file" }, async (file) => {
+      onLoad({ filter: /text.messages.[\w-]+\.(json|ts)$/, namespace: "file" }, async (file) => {
         const { first, rest } = split(await readCatalogue(file.path), referenced);
         return { contents: `export default ${JSON.stringify(first)}; export const rest = () => import("rest:");`, pluginData: rest };
       });

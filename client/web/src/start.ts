@@ -3,6 +3,7 @@
 // It warns if the browser is older than those of oldest.mjs.
 // If the script, the style sheet or every language fails to load, for example after a network change, it waits until a
 // node responds and then reloads the page.
+import { matchLanguage } from "./client/core/language.ts";
 import { sendEarlyRequests } from "./client/room/early-requests.ts";
 
 /** The URL of each language file. The build defines it. */
@@ -11,8 +12,8 @@ declare const LANGUAGES: Record<string, string>;
 declare const RESTS: Record<string, string>;
 declare const LOBBY: string[];
 declare const REPLAY: string[];
-/** The warning for an old browser, in each language. */
-declare const TOO_OLD: Record<string, string>;
+/** The URL of the script that warns about an old browser. */
+declare const OLD_BROWSER: string;
 
 /** The first and the maximum retry delay, in ms. */
 const firstMs = 500;
@@ -60,7 +61,7 @@ try {
 } catch {
   // storage is unavailable
 }
-const spoken = [chosen, ...navigator.languages].map((each) => each?.slice(0, 2) ?? "").find((each) => each in LANGUAGES) ?? "en";
+const spoken = [chosen, ...navigator.languages].map((each) => matchLanguage(Object.keys(LANGUAGES), each ?? "")).find(Boolean) ?? "en";
 const preload = (...urls: Array<string | undefined>): void =>
   document.head.append(...urls.map((href) => Object.assign(document.createElement("link"), { rel: "modulepreload", href })));
 preload(LANGUAGES[spoken]);
@@ -70,9 +71,8 @@ document.addEventListener("readystatechange", () => document.querySelector("meta
 
 // Chrome 111, Firefox 113 and Safari 16.2 introduced color-mix. The page still tries to start, because listening may work.
 if (!CSS.supports("color", "color-mix(in srgb, red, red)")) {
-  const warning = Object.assign(document.createElement("p"), { className: "notice", dir: "auto", textContent: TOO_OLD[spoken] });
-  warning.setAttribute("role", "alert");
-  document.addEventListener("DOMContentLoaded", () => document.body.prepend(warning));
+  const warning = Object.assign(document.createElement("script"), { src: OLD_BROWSER, lang: spoken });
+  document.addEventListener("DOMContentLoaded", () => document.head.append(warning));
 }
 
 sendEarlyRequests();

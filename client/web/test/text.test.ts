@@ -6,14 +6,20 @@ import { readProblem } from "../src/client/core/problem.ts";
 import { explain } from "../src/text/explain.ts";
 import en from "../src/text/messages/en.ts";
 import ar from "../src/text/messages/ar.json";
+import de from "../src/text/messages/de.json";
 import es from "../src/text/messages/es.json";
 import fr from "../src/text/messages/fr.json";
 import hi from "../src/text/messages/hi.json";
 import id from "../src/text/messages/id.json";
+import ja from "../src/text/messages/ja.json";
 import pt from "../src/text/messages/pt.json";
+import ru from "../src/text/messages/ru.json";
+import tr from "../src/text/messages/tr.json";
+import zhHans from "../src/text/messages/zh-Hans.json";
+import zhHant from "../src/text/messages/zh-Hant.json";
 import { clock, count, speak } from "../src/text/text.ts";
 
-const catalogues: Record<keyof typeof languages, Catalogue> = { en, ar, es, fr, hi, id, pt };
+const catalogues: Record<keyof typeof languages, Catalogue> = { en, ar, de, es, fr, hi, id, ja, pt, ru, tr, "zh-Hans": zhHans, "zh-Hant": zhHant };
 
 /** messages lists every message by its path; the forms of a plural are one message each. */
 function messages(part: object, at = ""): Map<string, string> {
@@ -113,11 +119,24 @@ describe("text", () => {
   });
 
   test("the first language that there is, is picked", () => {
-    assert.equal(pick(["de-CH", "pt-BR", "en"]), "pt");
+    assert.equal(pick(["sv-FI", "pt-BR", "en"]), "pt");
     assert.equal(pick([null, "xx", undefined]), "en");
     assert.equal(pick(["AR"]), "ar");
     assert.equal(directionOf("ar"), "rtl");
     assert.equal(directionOf("id"), "ltr");
+  });
+
+  test("a Chinese tag finds its script", () => {
+    for (const tag of ["zh-TW", "zh-HK", "zh-MO", "zh-Hant", "ZH_tw", "zh-Hant-CN"]) assert.equal(pick([tag]), "zh-Hant", tag);
+    for (const tag of ["zh", "zh-CN", "zh-SG", "zh-Hans", "zh-Hans-HK"]) assert.equal(pick([tag]), "zh-Hans", tag);
+    assert.equal(localeOf("zh-Hant", ["zh-CN", "zh-HK"]), "zh-HK");
+    assert.equal(localeOf("zh-Hans", ["zh-TW"]), "zh-Hans");
+  });
+
+  test("a Russian singular shows its number, because it is also the form for 21", () => {
+    const counts = [1, 2, 5, 21].map((n) => inUse(ru, "ru").polls.votes({ n }));
+    assert.deepEqual(counts, ["1 голос", "2 голоса", "5 голосов", "21 голос"]);
+    for (const [path, message] of messages(ru)) if (ofPlural(path)) assert.ok(message.includes("{n}"), path);
   });
 });
 

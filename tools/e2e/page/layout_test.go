@@ -164,7 +164,7 @@ func (l *layoutChecker) checkCombinations(name string, nth, kinds int) {
 	}
 	l.checked++
 	where := map[string][]string{} // keyed by problem
-	for i, language := range []string{"es", "pt", "fr", "ar", "hi", "id", "en"} {
+	for i, language := range pageLanguages {
 		if _, err := chromedp.Run(l.ctx, chromedp.Evaluate[bool](fmt.Sprintf("setLanguage(%q)", language), chromedp.EvalAwaitPromise)); err != nil {
 			l.t.Fatal(err)
 		}

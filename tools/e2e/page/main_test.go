@@ -22,6 +22,8 @@ var long = []string{
 	"TestPageTurnsOfferWhatWorks", "TestPageRefusesInSentences", "TestReplayAfterAMove", "TestAccountsOnlyOffers",
 	// TestPagePrivateSeries, control/api/routes and node/meshtest.
 	"TestPageSeriesLinks", "TestOneLinkFollowsASeries", "TestAMonthOfAShow",
+	// text.test.ts and TestPageBudget.
+	"TestPageLanguages",
 	// The web client's unit tests, control/auth/oidc and node/meshtest/access.
 	"TestPeopleSignIn", "TestOnePersonTwoDevices", "TestBrowsersUseAnEdge", "TestPageWithoutStorage", "TestPageMicrophoneCheck",
 	"TestRealProvider", "TestPageExplainsWhyAListenerCannotHear", "TestPageCommandsPassWithManyTabs",

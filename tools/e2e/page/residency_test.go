@@ -68,7 +68,7 @@ func TestResidencyInThePage(t *testing.T) {
 	cyd.screen("fenced-away")
 	cyd.look("fenced-away")
 	said := map[string]bool{}
-	for _, language := range []string{"en", "es", "pt", "fr", "ar", "hi", "id"} {
+	for _, language := range pageLanguages {
 		if _, err := chromedp.Run(cyd.ctx, chromedp.Evaluate[bool](fmt.Sprintf(`localStorage.setItem("rotunda.language", %q), true`, language))); err != nil {
 			t.Fatal(err)
 		}

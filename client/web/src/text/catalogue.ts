@@ -1,4 +1,5 @@
 import type en from "./messages/en.ts";
+import { matchLanguage, sameLanguage } from "../client/core/language.ts";
 import { nameMark, withoutMarks } from "./marks.ts";
 
 /** The plural categories of Unicode (UTS #35); every language has `other`. */
@@ -69,23 +70,29 @@ export const languages = {
   es: "Español",
   pt: "Português",
   fr: "Français",
+  de: "Deutsch",
+  tr: "Türkçe",
+  ru: "Русский",
   ar: "العربية",
   hi: "हिन्दी",
   id: "Bahasa Indonesia",
+  ja: "日本語",
+  "zh-Hans": "简体中文",
+  "zh-Hant": "繁體中文",
 } as const;
 
 export type Language = keyof typeof languages;
 
-/** pick chooses the first of what a person wants that there is: the very tag, or its language. */
+/** pick returns the first wanted language that the page has, or English. For example, zh-TW finds zh-Hant, and zh finds zh-Hans. */
 export function pick(wanted: readonly (string | null | undefined)[]): Language {
   for (const tag of wanted) {
-    const language = tag?.toLowerCase().split("-")[0] ?? "";
-    if (language in languages) return language as Language;
+    const language = matchLanguage(Object.keys(languages), tag ?? "");
+    if (language) return language as Language;
   }
   return "en";
 }
 
-/** localeOf is how somebody writes dates, times and numbers in a language that they read: as where they live, if they say so. */
+/** localeOf returns the locale for dates, times and numbers: the user's regional variant of the language, if the browser lists one. */
 export function localeOf(language: Language, wanted: readonly string[]): string {
-  return wanted.find((tag) => tag.toLowerCase().split("-")[0] === language) ?? language;
+  return wanted.find((tag) => sameLanguage(tag, language)) ?? language;
 }

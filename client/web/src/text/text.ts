@@ -34,6 +34,12 @@ const catalogues: Record<Language, () => Promise<LanguageFile>> = {
   ar: () => import("./messages/ar.json"),
   hi: () => import("./messages/hi.json"),
   id: () => import("./messages/id.json"),
+  de: () => import("./messages/de.json"),
+  tr: () => import("./messages/tr.json"),
+  ru: () => import("./messages/ru.json"),
+  ja: () => import("./messages/ja.json"),
+  "zh-Hans": () => import("./messages/zh-Hans.json"),
+  "zh-Hant": () => import("./messages/zh-Hant.json"),
 };
 
 const key = "rotunda.language";

@@ -38,7 +38,9 @@ export function LiveCard({ room }: { room: Summary }): JSX.Element {
         <Avatar user={room.show ?? room.host} name={host} />
       </span>
       <span class="card-words">
-        <bdi class="card-title">{room.title}</bdi>
+        <bdi class="card-title" lang={room.language}>
+          {room.title}
+        </bdi>
         <span class="soft">
           {others > 0 && !room.show ? text.lobby.with({ host, n: others }) : <bdi translate={false}>{host}</bdi>}
           {since && ` · ${text.lobby.since({ ago: since })}`}
@@ -75,7 +77,9 @@ export function ComingCard({ room }: { room: Summary }): JSX.Element {
       <RoomLink room={room.id}>
         <Avatar user={room.show ?? room.host} name={host} />
         <span class="card-words">
-          <bdi class="card-title">{room.title}</bdi>
+          <bdi class="card-title" lang={room.language}>
+            {room.title}
+          </bdi>
           <span>{when(room.startsAt, now)}</span>
           <span class="soft">
             {text.lobby.by({ host })}
@@ -121,7 +125,9 @@ function EndedCard({ room, status, children }: { room: Summary; status: string; 
     <RoomLink room={room.id}>
       <Avatar user={owner ?? room.host} name={host} />
       <span class="card-words">
-        <bdi class="card-title">{room.title}</bdi>
+        <bdi class="card-title" lang={room.language}>
+          {room.title}
+        </bdi>
         <span class="soft">
           <bdi translate={false}>{host}</bdi> · {status}
           {room.visibility && ` · ${text.admission[room.visibility]}`}

@@ -150,7 +150,9 @@ function Heading({ view, recorded }: { view: View; recorded: Recorded | null }):
   const { title, description } = detailsOf(view);
   return (
     <header class="replay-head">
-      <h1 dir="auto">{title}</h1>
+      <h1 dir="auto" lang={view.language}>
+        {title}
+      </h1>
       <p class="soft">
         <time dateTime={date ?? undefined}>{day(date)}</time>
         {recorded && ` · ${length(recorded.duration)}`}

@@ -199,7 +199,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
               {view.ownTitle}
             </p>
           )}
-          <h1 dir="auto">
+          <h1 dir="auto" lang={view.language}>
             {moderates(lastingRole(session)) ? (
               <button type="button" class="edit-title" aria-haspopup="dialog" title={text.host.edit} onClick={() => open({ is: "title" })}>
                 {view.title}
