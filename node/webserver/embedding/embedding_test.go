@@ -96,7 +96,7 @@ func TestRefusalAndCard(t *testing.T) {
 		{newHandler("*"), "/embed/over", "application/json", 200, `{"state":"ended","title":"Over","status":"Listen"`, "Access-Control-Allow-Origin", "*"},
 	} {
 		r, a := httptest.NewRequest("GET", c.path, nil), httptest.NewRecorder()
-		r.Header = http.Header{"Accept": {c.accept}, "Accept-Language": {"de-CH, fr;q=0.9, en;q=0.8"}}
+		r.Header = http.Header{"Accept": {c.accept}, "Accept-Language": {"sv-FI, fr;q=0.9, en;q=0.8"}}
 		if c.h.ServeHTTP(a, r); a.Code != c.status || !strings.Contains(a.Body.String(), c.body) || !strings.HasSuffix(a.Header().Get(c.header), c.suffix) {
 			t.Errorf("%s as %s: got %d %v\n%s", c.path, c.accept, a.Code, a.Header(), a.Body)
 		}

@@ -1,6 +1,12 @@
 package embedding
 
-import "strings"
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"rotunda/control/caption"
+)
 
 // words are the labels of the player's controls.
 type words struct {
@@ -64,8 +70,9 @@ var english = words{
 	"Machine translation", "Show original", "Automatic captions are not working right now.", "Translation is not working right now.",
 }
 
-// translations holds the labels in the web client's other languages, by primary language subtag.
+// translations holds the labels in the web client's languages.
 var translations = map[string]words{
+	"en": english,
 	"es": {
 		"Escuchar", "Pausar", "Conectando…", "Reconectando…", "Con unos segundos de retraso", "bot", "Bots que reciben cada voz por separado:",
 		"El anfitrión ve qué usuarios con sesión escuchan y cuánto tiempo", "Subtítulos automáticos", "Aún no hay subtítulos",
@@ -170,24 +177,89 @@ var translations = map[string]words{
 		"अभी कुछ शेड्यूल नहीं है",
 		"मशीनी अनुवाद", "मूल पाठ दिखाएँ", "स्वचालित कैप्शन अभी काम नहीं कर रहे।", "अनुवाद अभी काम नहीं कर रहा।",
 	},
+	"de": {
+		"Zuhören", "Pause", "Verbinden…", "Neu verbinden…", "Um einige Sekunden verzögert", "Bot", "Bots, die jede Stimme einzeln empfangen:",
+		"Der Host sieht, welche angemeldeten Nutzer wie lange zuhören", "Automatische Untertitel", "Noch keine Untertitel",
+		"Die Untertitel konnten nicht geladen werden", "Untertitel", "Sprache der Untertitel", "Lautstärke", "Bedingungen", "Datenschutz", "Kontakt",
+		"Audiosprache", "Originalton", "Niemand dolmetscht gerade", "Aktuelle Frage und Umfrage", "Dieser Browser kann den Ton nicht abspielen.",
+		"Zu live springen", "Dieser Raum ist nicht verfügbar. Vielleicht ist er privat, oder sein Link ist falsch.",
+		"Dieser Dienst erlaubt kein Einbetten. Sein Betreiber kann es mit der Einstellung http.embed erlauben.",
+		"Der Zugang ist geschlossen, daher können keine neuen Zuhörer beitreten.",
+		"Du kannst hier nicht zuhören. Öffne den Raum, um den Grund zu erfahren.", "Nächster Termin: {}",
+		"Kein Platz ist frei. Du bist Nummer {} in der Warteschlange.", "Die Aufzeichnung konnte nicht geladen werden. Neuer Versuch läuft…",
+		"Gerade ist keine Verbindung möglich. Versuche es erneut.", "Noch nichts geplant", "Maschinelle Übersetzung", "Original anzeigen",
+		"Automatische Untertitel funktionieren gerade nicht.", "Die Übersetzung funktioniert gerade nicht.",
+	},
+	"tr": {
+		"Dinle", "Duraklat", "Bağlanıyor…", "Yeniden bağlanıyor…", "Birkaç saniye geriden", "bot", "Her sesi ayrı ayrı alan botlar:",
+		"Sunucu, giriş yapmış kullanıcılardan kimin ne kadar dinlediğini görür", "Otomatik altyazılar", "Henüz altyazı yok",
+		"Altyazılar yüklenemedi", "Altyazılar", "Altyazı dili", "Ses düzeyi", "Koşullar", "Gizlilik", "İletişim", "Ses dili", "Özgün ses",
+		"Yayında çevirmen yok", "Şu anki soru ve anket", "Bu tarayıcı sesi çalamıyor.", "Canlıya geç",
+		"Bu oda kullanılamıyor. Oda özel ya da bağlantısı yanlış olabilir.",
+		"Bu hizmet yerleştirmeye izin vermiyor. İşletmecisi http.embed ayarıyla izin verebilir.",
+		"Oda kilitli olduğundan yeni dinleyiciler katılamaz.", "Burada dinleyemezsiniz. Nedenini öğrenmek için odayı açın.", "Sonraki: {}",
+		"Boş yer yok. {}. sıradasınız.", "Yayın tekrarı yüklenemedi. Yeniden deneniyor…", "Şu anda bağlanılamıyor. Tekrar deneyin.",
+		"Henüz planlanan bir şey yok", "Makine çevirisi", "Özgün metni göster", "Otomatik altyazılar şu anda çalışmıyor.",
+		"Çeviri şu anda çalışmıyor.",
+	},
+	"ru": {
+		"Слушать", "Пауза", "Подключение…", "Переподключение…", "С задержкой в несколько секунд", "бот", "Боты, получающие каждый голос отдельно:",
+		"Ведущий видит, кто из вошедших в аккаунт слушает и как долго", "Автоматические субтитры", "Субтитров пока нет",
+		"Не удалось загрузить субтитры", "Субтитры", "Язык субтитров", "Громкость", "Условия", "Приватность", "Контакты", "Язык звука",
+		"Оригинальный звук", "Переводчика нет в эфире", "Текущий вопрос и опрос", "Этот браузер не может воспроизвести звук.", "К эфиру",
+		"Эта комната недоступна. Возможно, она приватная или ссылка неверна.",
+		"Этот сервис не разрешает встраивание. Его оператор может разрешить это настройкой http.embed.",
+		"Вход в комнату закрыт, поэтому новые слушатели не могут войти.", "Здесь слушать нельзя. Откройте комнату, чтобы узнать причину.",
+		"Следующий эфир: {}", "Свободных мест нет. Ваш номер в очереди: {}.", "Не удалось загрузить запись. Пробуем снова…",
+		"Сейчас не удаётся подключиться. Повторите попытку.", "Пока ничего не запланировано", "Машинный перевод", "Показать оригинал",
+		"Автоматические субтитры сейчас не работают.", "Перевод сейчас не работает.",
+	},
+	"ja": {
+		"聴く", "一時停止", "接続中…", "再接続中…", "数秒遅れ", "ボット", "それぞれの声を個別に受信するボット：",
+		"ログイン中のユーザーの誰がどれだけ聴いたかがホストに表示されます", "自動字幕", "字幕はまだありません", "字幕を読み込めませんでした", "字幕",
+		"字幕の言語", "音量", "利用規約", "プライバシー", "お問い合わせ", "音声の言語", "オリジナル音声", "通訳者は現在いません",
+		"現在の質問とアンケート", "このブラウザでは音声を再生できません。", "ライブに戻る",
+		"このルームは利用できません。非公開か、リンクが正しくない可能性があります。",
+		"このサービスは埋め込みを許可していません。運営者は http.embed の設定で許可できます。",
+		"ルームがロックされているため、新しいリスナーは参加できません。", "ここでは聴けません。理由はルームを開いて確認してください。", "次回：{}",
+		"空きがありません。順番は{}番目です。", "アーカイブを読み込めませんでした。再試行中…", "現在接続できません。もう一度お試しください。",
+		"予定はまだありません", "機械翻訳", "原文を表示", "現在、自動字幕が動作していません。", "現在、翻訳が動作していません。",
+	},
+	"zh-Hans": {
+		"收听", "暂停", "正在连接…", "正在重新连接…", "延迟几秒", "机器人", "分别接收每个人声音的机器人：",
+		"主持人能看到哪些已登录用户在收听，以及收听时长", "自动字幕", "还没有字幕", "无法加载字幕", "字幕", "字幕语言", "音量", "条款", "隐私",
+		"联系方式", "音频语言", "原声", "目前没有译员在传译", "当前的问题和投票", "此浏览器无法播放音频。", "回到直播",
+		"此房间不可用。它可能是私密房间，或者链接有误。", "本服务不允许嵌入。运营者可以通过 http.embed 设置来允许。", "房间已锁定，新听众无法加入。",
+		"你无法在这里收听。请打开房间了解原因。", "下一场：{}", "没有空位。你排在第 {} 位。", "无法加载回放。正在重试…", "目前无法连接，请重试。",
+		"暂无安排", "机器翻译", "显示原文", "自动字幕目前无法使用。", "翻译目前无法使用。",
+	},
+	"zh-Hant": {
+		"收聽", "暫停", "正在連線…", "正在重新連線…", "延遲幾秒", "機器人", "分別接收每個人聲音的機器人：",
+		"主持人能看到哪些已登入使用者在收聽，以及收聽時長", "自動字幕", "還沒有字幕", "無法載入字幕", "字幕", "字幕語言", "音量", "條款", "隱私",
+		"聯絡我們", "音訊語言", "原聲", "目前沒有口譯員", "目前的問題和投票", "此瀏覽器無法播放音訊。", "回到直播",
+		"此房間無法使用。它可能是私密房間，或者連結有誤。", "本服務不允許嵌入。營運者可以透過 http.embed 設定來允許。",
+		"房間已鎖定，新聽眾無法加入。", "你無法在這裡收聽。請開啟房間了解原因。", "下一場：{}", "沒有空位。你排在第 {} 位。",
+		"無法載入重播。正在重試…", "目前無法連線，請重試。", "暫無安排", "機器翻譯", "顯示原文", "自動字幕目前無法使用。", "翻譯目前無法使用。",
+	},
 }
+
+// languages lists the keys of translations.
+var languages = slices.Sorted(maps.Keys(translations))
 
 // wordsOf returns the labels for a room's language.
 func wordsOf(language string) words {
-	primary, _, _ := strings.Cut(strings.ToLower(language), "-")
-	if w, ok := translations[primary]; ok {
-		return w
+	if tag, ok := caption.MatchLanguage(language, languages); ok {
+		return translations[tag]
 	}
 	return english
 }
 
 // acceptedLanguage returns the first language of an Accept-Language header that has labels. Browsers list the preferred one first.
 func acceptedLanguage(header string) string {
-	for item := range strings.SplitSeq(strings.ToLower(header), ",") {
-		tag, _, _ := strings.Cut(strings.TrimSpace(item), ";")
-		primary, _, _ := strings.Cut(tag, "-")
-		if _, ok := translations[primary]; ok || primary == "en" {
-			return primary
+	for item := range strings.SplitSeq(header, ",") {
+		wanted, _, _ := strings.Cut(item, ";")
+		if tag, ok := caption.MatchLanguage(wanted, languages); ok {
+			return tag
 		}
 	}
 	return "en"

@@ -50,34 +50,6 @@ func (r Replay) label(w words) string {
 	return w.listen + " · " + with(w.minutes, strconv.Itoa(max(1, int(r.Length.Round(time.Minute)/time.Minute))))
 }
 
-// words are what a card says in one language. Each is a label before a figure or a name, so that no plural is needed.
-type words struct {
-	live, begins, ended, hosted, listening, onStage, locked, open, cancelled, listen, minutes, seconds, passage string
-}
-
-// english is said where the room's language has no words here.
-var english = words{"Live now", "Starts {}", "This room has ended", "Hosted by {}", "Listening: {}", "On stage: {}", "Locked", "Open room", "Cancelled", "Listen", "{} min", "{} s", "Passage"}
-
-// wordsOf are the words in the languages of the web client, by primary subtag.
-func wordsOf(language string) words {
-	primary, _, _ := strings.Cut(strings.ToLower(language), "-")
-	switch primary {
-	case "es":
-		return words{"En directo", "Empieza {}", "Esta sala ha terminado", "Anfitrión: {}", "Escuchan: {}", "En el escenario: {}", "Cerrada", "Ir a la sala", "Cancelada", "Escuchar", "{} min", "{} s", "Fragmento"}
-	case "pt":
-		return words{"Ao vivo", "Começa {}", "Esta sala terminou", "Anfitrião: {}", "Ouvindo: {}", "No palco: {}", "Trancada", "Ir para a sala", "Cancelada", "Ouvir", "{} min", "{} s", "Trecho"}
-	case "fr":
-		return words{"En direct", "Commence {}", "Ce salon est terminé", "Hôte : {}", "À l’écoute : {}", "Sur scène : {}", "Verrouillé", "Aller au salon", "Annulé", "Écouter", "{} min", "{} s", "Extrait"}
-	case "id":
-		return words{"Sedang langsung", "Mulai {}", "Ruang ini telah berakhir", "Host: {}", "Mendengarkan: {}", "Di panggung: {}", "Terkunci", "Buka ruang", "Dibatalkan", "Dengarkan", "{} mnt", "{} dtk", "Cuplikan"}
-	case "ar":
-		return words{"مباشر الآن", "تبدأ {}", "انتهت هذه الغرفة", "المضيف: {}", "المستمعون: {}", "على المنصة: {}", "مقفلة", "انتقل إلى الغرفة", "أُلغيت", "استمع", "{} د", "{} ث", "مقطع"}
-	case "hi":
-		return words{"अभी लाइव", "शुरुआत: {}", "यह रूम समाप्त हुआ", "होस्ट: {}", "सुन रहे हैं: {}", "मंच पर: {}", "लॉक है", "रूम में जाएँ", "रद्द", "सुनें", "{} मिनट", "{} सेकंड", "अंश"}
-	}
-	return english
-}
-
 func with(words, what string) string { return strings.Replace(words, "{}", what, 1) }
 
 // FormatTime formats a time in UTC, because the reader's time zone is unknown.

@@ -32,7 +32,7 @@ func TestDescribe(t *testing.T) {
 }
 
 func TestEveryLanguageSaysEverything(t *testing.T) {
-	for _, l := range []string{"en", "es", "pt-BR", "fr", "id", "ar", "HI"} {
+	for _, l := range []string{"en", "es", "pt-BR", "fr", "id", "ar", "HI", "de-AT", "tr", "ru", "ja", "zh", "zh-TW"} {
 		w := wordsOf(l)
 		if l != "en" && w == english {
 			t.Errorf("%s is English", l)
