@@ -85,19 +85,10 @@ const catalogues = await Promise.all(
   languages.toSorted().map(async (file) => [languageOf(file), await readCatalogue(path.join(here, metafile.outputs[file].entryPoint))]),
 );
 const inEachLanguage = (pick) => JSON.stringify(Object.fromEntries(catalogues.map(([language, catalogue]) => [language, pick(catalogue)])));
-// The warning about an old browser is a separate script, so that its translations are not part of the first load.
-const oldBrowser = await build({
-  entryPoints: [path.join(here, "src/old-browser.ts")],
-  absWorkingDir: here,
-  outdir: path.join(dist, "assets"),
-  entryNames: "[name]-[hash]",
-  bundle: true,
-  minify: true,
-  format: "iife",
-  target: "es2017",
-  define: { TOO_OLD: inEachLanguage(({ browser }) => browser.tooOld) },
-  metafile: true,
-});
+// The warning about an old browser is a separate file, so that its translations are not part of the first load.
+const tooOld = inEachLanguage(({ browser }) => browser.tooOld);
+const tooOldUrl = `/assets/too-old-${createHash("sha256").update(tooOld).digest("hex").slice(0, 8)}.json`;
+await writeFile(path.join(dist, tooOldUrl), tooOld);
 const start = await build({
   entryPoints: [path.join(here, "src/start.ts")],
   bundle: true,
@@ -111,7 +102,7 @@ const start = await build({
     RESTS: byLanguage(rests),
     LOBBY: JSON.stringify(filesOfPart("src/ui/lobby/lobby.tsx").map(url)),
     REPLAY: JSON.stringify(filesOfPart("src/ui/replay/replay.tsx").map(url)),
-    OLD_BROWSER: JSON.stringify(url(entryOf("src/old-browser.ts", Object.entries(oldBrowser.metafile.outputs)))),
+    TOO_OLD: JSON.stringify(tooOldUrl),
   },
 });
 // These files have stable names, because other pages load them or the node inlines them.

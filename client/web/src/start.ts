@@ -12,8 +12,8 @@ declare const LANGUAGES: Record<string, string>;
 declare const RESTS: Record<string, string>;
 declare const LOBBY: string[];
 declare const REPLAY: string[];
-/** The URL of the script that warns about an old browser. */
-declare const OLD_BROWSER: string;
+/** The URL of the warning for an old browser, in each language. */
+declare const TOO_OLD: string;
 
 /** The first and the maximum retry delay, in ms. */
 const firstMs = 500;
@@ -69,10 +69,16 @@ if (location.pathname === "/") preload(RESTS[spoken], ...LOBBY);
 // The node adds this element after this script. The page is parsed long before the main script arrives.
 document.addEventListener("readystatechange", () => document.querySelector("meta[name=room-ended]") && preload(RESTS[spoken], ...REPLAY), { once: true });
 
+async function warnAboutOldBrowser(): Promise<void> {
+  const warnings = (await (await fetch(TOO_OLD)).json()) as Record<string, string>;
+  const warning = Object.assign(document.createElement("p"), { className: "notice", lang: spoken, dir: "auto", textContent: warnings[spoken] });
+  warning.setAttribute("role", "alert");
+  document.body.prepend(warning);
+}
+
 // Chrome 111, Firefox 113 and Safari 16.2 introduced color-mix. The page still tries to start, because listening may work.
 if (!CSS.supports("color", "color-mix(in srgb, red, red)")) {
-  const warning = Object.assign(document.createElement("script"), { src: OLD_BROWSER, lang: spoken });
-  document.addEventListener("DOMContentLoaded", () => document.head.append(warning));
+  document.addEventListener("DOMContentLoaded", () => void warnAboutOldBrowser());
 }
 
 sendEarlyRequests();

@@ -7,7 +7,7 @@ function written(tag: string): [language: string, script?: string | undefined] {
     const { language, script } = new Intl.Locale(tag).maximize();
     return [language === "no" ? "nb" : language, script];
   } catch {
-    return [tag];
+    return [tag.split("-")[0] ?? ""];
   }
 }
 
@@ -19,7 +19,7 @@ export const sameLanguage = (a: string, b: string): boolean => written(a).join()
  * there are none, those with the same language. Among them it prefers the same tag, then a less specific one, and then the first.
  */
 export function matchLanguage(offered: readonly string[] | undefined, wanted: string): string {
-  const lower = wanted.toLowerCase().replaceAll("_", "-");
+  const lower = wanted.toLowerCase().split("_").join("-"); // start.ts also runs in browsers without replaceAll
   const related = offered?.filter((tag) => written(tag)[0] === written(lower)[0]) ?? [];
   const same = related.filter((tag) => sameLanguage(tag, lower));
   const pool = same[0] ? same : related;
