@@ -12,7 +12,7 @@ const (
 	TranslationsMax = 10
 	// TranslateWithin is the age after which a line is no longer translated.
 	TranslateWithin = 10 * time.Second
-	// parallelFor is how long a language counts as having its own captioner after that captioner's last line.
+	// parallelFor is the time after a parallel captioner's line in which their language gets no fallback.
 	parallelFor = time.Minute
 )
 

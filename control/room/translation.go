@@ -94,7 +94,7 @@ func (c ReportCaptionProblems) decide(d *draft) error {
 	return nil
 }
 
-// CurrentCaptionProblems returns the reported problems, except those of what has been switched off since.
+// CurrentCaptionProblems returns the reported problems of the services and languages that are still switched on.
 func (s *State) CurrentCaptionProblems() (p CaptionProblems) {
 	if s.Phase != Live {
 		return p

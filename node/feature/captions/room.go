@@ -72,6 +72,7 @@ type captionSnapshot struct {
 type captionSource struct {
 	stream rotunda.StreamID
 	home   rotunda.NodeID
+	next   rotunda.StreamID // the program of this node, if it is the standby of a translated room
 }
 
 // FollowCaptions implements feature.LiveCaptions. A slow fn delays no other reader.
@@ -155,7 +156,11 @@ func (c *roomCaptions) source() captionSource {
 	if s.Phase != room.Live || !s.Captions.InUse() || s.Home != self && s.Standby.Node != self && len(c.readers) == 0 {
 		return captionSource{}
 	}
-	return captionSource{rotunda.StreamID{Room: s.ID, Track: rotunda.Captions, Epoch: s.Epoch}, s.Home}
+	source := captionSource{stream: rotunda.StreamID{Room: s.ID, Track: rotunda.Captions, Epoch: s.Epoch}, home: s.Home}
+	if s.Standby.Node == self && s.Home != self && len(s.Captions.Translations) > 0 {
+		source.next = rotunda.StreamID{Room: s.ID, Track: rotunda.Program, Epoch: s.Standby.Epoch}
+	}
+	return source
 }
 
 // run publishes or replicates the current source, until ctx ends.
@@ -260,6 +265,13 @@ func (c *roomCaptions) replicate(ctx context.Context, source captionSource) {
 		return
 	}
 	defer sub.Close()
+	// A standby watches the home only while its own program has a subscriber. Without one, a room that has readers but no
+	// listeners would wait for gossip to detect the home's failure.
+	if source.next != (rotunda.StreamID{}) {
+		if program, err := c.host.Mesh.Subscribe(source.next, c.host.Config.ID, func(*rotunda.Frame) {}); err == nil {
+			defer program.Close()
+		}
+	}
 	var replica caption.Replica
 	var repair <-chan time.Time // set while a repair is scheduled
 	for {

@@ -232,29 +232,34 @@ func TestTranslationRequestsDoNotGrowWithReaders(t *testing.T) {
 
 func TestTranslationResumesAfterTheHomeIsKilled(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		m, _ := startTranslation(t, 3)
-		ada := m.Nth(1).Guest("Ada")
-		id := translatedRoom(ada, "es")
-		ada.Speak(rotunda.RoomID(id), 440)
-		ada.AtNth(0).Receive(id, 1)
-		ada.Standby(rotunda.RoomID(id))
-		reader := ada.AtNth(2).OpenCaptionStream(id, "lang=es")
-		ada.PostLines(id, http.StatusNoContent, caption.Post{Text: "One"})
-		reader.Await("es One")
-		ada.PostLines(id, http.StatusNoContent, caption.Post{Text: "Two"})
-		reader.Await("Two") // its translation is in progress
-		killed := time.Now()
-		m.Kill(m.Nth(1))
-		reader.Await("es Two")
-		recognizerBackend(m, 0, id).PostLines(id, http.StatusNoContent, caption.Post{Text: "Three"})
-		reader.Expect("One", "es One", "Two", "es Two", "Three", "es Three")
-		if took := time.Since(killed); took > 5*time.Second {
-			t.Errorf("a new line was translated %v after the home was killed, want at most 5 s", took)
-		} else {
-			t.Logf("a new line was translated after %v", took)
-		}
-	})
+	for _, audio := range []string{"no audio", "a speaker", "a speaker and a listener"} {
+		meshtest.Scenario(t, audio, func(t *testing.T) {
+			m, _ := startTranslation(t, 3)
+			ada := m.Nth(1).Guest("Ada")
+			id := translatedRoom(ada, "es")
+			if strings.Contains(audio, "speaker") {
+				ada.Speak(rotunda.RoomID(id), 440)
+			}
+			if strings.Contains(audio, "listener") {
+				m.Nth(0).Guest("Bob").Receive(id, 1)
+			}
+			ada.Standby(rotunda.RoomID(id))
+			reader := ada.AtNth(2).OpenCaptionStream(id, "lang=es")
+			ada.PostLines(id, http.StatusNoContent, caption.Post{Text: "One"})
+			reader.Await("es One")
+			ada.PostLines(id, http.StatusNoContent, caption.Post{Text: "Two"})
+			reader.Await("Two") // its translation is in progress
+			killed := time.Now()
+			m.Kill(m.Nth(1))
+			recognizerBackend(m, 0, id).PostLines(id, http.StatusNoContent, caption.Post{Text: "Three"})
+			reader.Await("es Two")
+			reader.Await("es Three")
+			took := time.Since(killed)
+			if t.Logf("a new line was translated %v after the home was killed", took); took > 5*time.Second {
+				t.Error("want at most 5 s")
+			}
+		})
+	}
 }
 
 func TestWhatIsTranslated(t *testing.T) {
