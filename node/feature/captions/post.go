@@ -147,11 +147,15 @@ func (c *roomCaptions) callHome(ctx context.Context, q captionRequest) (captionR
 	defer cancel()
 	backoff := wait.Backoff{Min: captionRetry, Max: captionHeartbeat}
 	for {
-		s, began := c.snapshot.Load().state, time.Now()
-		if s.Phase == room.Ended {
+		snapshot, began := c.snapshot.Load(), time.Now()
+		if snapshot.state.Phase == room.Ended {
 			return captionResponse{}, room.ErrEnded
 		}
-		if response := c.call(ctx, s.Home, q); response.OK {
+		attempt, abandon := context.WithCancel(ctx)
+		stop := context.AfterFunc(snapshot.tenure, abandon) // a call to a failed home would otherwise last until its timeout
+		response := c.call(attempt, snapshot.state.Home, q)
+		stop()
+		if abandon(); response.OK {
 			return response, nil
 		}
 		if !backoff.Sleep(ctx) {

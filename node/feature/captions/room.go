@@ -60,12 +60,16 @@ type roomCaptions struct {
 	pub      *cascade.Publication // nil unless this node accepts lines as the home
 	frames   rotunda.Seq          // frames written to pub
 
+	tenure    context.Context // see captionSnapshot
+	endTenure context.CancelFunc
+
 	languages map[string]languageHealth // of the translations, while this node is the home
 }
 
 type captionSnapshot struct {
 	state   *room.State
 	history caption.History
+	tenure  context.Context // ends when state.Home is no longer the home
 }
 
 // captionSource identifies the caption stream that a node publishes or replicates. It is zero if there is none.
@@ -116,7 +120,11 @@ func (c *roomCaptions) update(s *room.State) {
 		}
 		if s.Home != c.state.Home {
 			c.previous = [2]rotunda.NodeID{c.state.Standby.Node, c.state.Home}
+			c.endTenure()
 		}
+	}
+	if c.state == nil || s.Home != c.state.Home {
+		c.tenure, c.endTenure = context.WithCancel(context.Background())
 	}
 	if c.state = s; !s.Erased.At.IsZero() {
 		c.history = caption.History{}
@@ -127,7 +135,7 @@ func (c *roomCaptions) update(s *room.State) {
 
 // share makes the current state and history visible to readers. The caller holds c.mu.
 func (c *roomCaptions) share() {
-	c.snapshot.Store(&captionSnapshot{c.state, c.history})
+	c.snapshot.Store(&captionSnapshot{c.state, c.history, c.tenure})
 	wait.Notify(c.unread)
 	wait.Notify(c.untranslated)
 }
