@@ -19,6 +19,8 @@ const (
 	// CapabilityTranslation nodes know translated captions and caption problems. An older node would drop their settings, and its
 	// caption streams would stall at the first translation.
 	CapabilityTranslation Capability = 17
+	// CapabilityDeviceCaptions nodes know room.Captions.Devices, and limit the text that a speaker's device posts.
+	CapabilityDeviceCaptions Capability = 17
 	// CapabilityShows nodes know teams and the rooms of shows. An older node would drop both when it compacts the log.
 	CapabilityShows Capability = 17
 	// CapabilityFeedRedirect nodes know people.Profile.PodcastRedirect. An older node would drop it when it edits the profile.

@@ -28,7 +28,7 @@ var (
 	transports    = []string{"udp", "tcp", "turn", "http", "websocket"}
 	commands      = []string{
 		"create", "start", "end", "erase", "edit", "admission", "refresh", "lock", "unlock", "request", "withdraw", "approve", "deny", "deny_all", "invite", "accept",
-		"decline", "repeat", "repeat_next", "move_to_show", "leave_show", "link_open", "link_close", "captions", "caption_url", "caption_language", "caption_problems", "language_add", "language_remove", "interpreter_assign", "interpreter_remove", "link_take", "role", "mute", "unmute", "mute_all", "warn", "remove", "unban", "report", "pin", "pin_approve", "pin_move", "unpin",
+		"decline", "repeat", "repeat_next", "move_to_show", "leave_show", "link_open", "link_close", "captions", "caption_url", "caption_language", "caption_problems", "captioning", "question_open", "language_add", "language_remove", "interpreter_assign", "interpreter_remove", "link_take", "role", "mute", "unmute", "mute_all", "warn", "remove", "unban", "report", "pin", "pin_approve", "pin_move", "unpin",
 		"unsilence", "exempt", "raid_start", "raid_end",
 		"question_show", "question_hide", "question_answer", "question_remove", "poll_open", "poll_count", "poll_close", "poll_hide", "poll_remove",
 		"record", "record_stop", "record_drop", "record_edit", "record_keep", "record_agree", "record_refuse", "attendance_ready", "forget",

@@ -25,6 +25,10 @@ const (
 type URLPost struct {
 	KeyHash string `json:"key"` // a prefix of the hash of the URL's key
 	Seq     uint64 `json:"seq"` // the captioner's sequence number
+
+	// History.Continue sets these.
+	Text    string `json:"text,omitempty"`    // the whole post
+	Rolling bool   `json:"rolling,omitempty"` // the post continued the previous one
 }
 
 // Entry is a line in a History. It must not be modified.

@@ -13,6 +13,7 @@ import (
 type Captions struct {
 	Languages  []string `json:"languages,omitempty" series:"-"`    // in which lines were posted, in order of first use; never changed in place
 	Recognizer bool     `json:"recognizer,omitempty"`              // the mesh's recognizer is switched on
+	Devices    bool     `json:"devices,omitempty"`                 // the speakers' devices caption their speech; never with Recognizer
 	Language   string   `json:"language,omitempty"`                // see State.CaptionLanguage
 	KeyHash    string   `json:"keyHash,omitempty" series:"partly"` // of the caption URL's key; empty: there is no URL
 
@@ -22,7 +23,7 @@ type Captions struct {
 
 // InUse reports whether the room has captions or is set up to receive them.
 func (c Captions) InUse() bool {
-	return len(c.Languages)+len(c.Translations) > 0 || c.Recognizer || c.KeyHash != ""
+	return len(c.Languages)+len(c.Translations) > 0 || c.Recognizer || c.Devices || c.KeyHash != ""
 }
 
 // HasLanguage reports whether lines have been posted in a language.
@@ -50,6 +51,7 @@ func (s *State) SpeakerName(u rotunda.UserID) (name string, ok bool) {
 // SetCaptions changes the caption settings. Nil fields are left unchanged.
 type SetCaptions struct {
 	Recognizer *bool
+	Devices    *bool
 	Language   *string // empty: the room's language
 
 	Translations *[]string // empty: no translation
@@ -72,6 +74,10 @@ func (AddCaptionLanguage) subject(*State, Actor) rotunda.UserID { return "" }
 func (c SetCaptions) decide(d *draft) error {
 	next := d.Captions
 	set(&next.Recognizer, c.Recognizer)
+	set(&next.Devices, c.Devices)
+	if next.Recognizer && next.Devices { // a speaker has one recognizer, so the one that is switched on now replaces the other
+		next.Recognizer, next.Devices = !d.Captions.Recognizer, d.Captions.Recognizer
+	}
 	set(&next.Language, c.Language)
 	if next.Language != "" {
 		var err error
@@ -85,7 +91,8 @@ func (c SetCaptions) decide(d *draft) error {
 			return err
 		}
 	}
-	if !slices.Equal(next.Translations, d.Captions.Translations) || next.Recognizer != d.Captions.Recognizer || next.Language != d.Captions.Language {
+	switched := next.Recognizer != d.Captions.Recognizer || next.Devices != d.Captions.Devices
+	if switched || !slices.Equal(next.Translations, d.Captions.Translations) || next.Language != d.Captions.Language {
 		d.emit(EventCaptions{Captions: next})
 	}
 	return nil
@@ -146,6 +153,7 @@ type ViewCaptions struct {
 	Languages  []string `json:"languages" nullable:"false" doc:"The languages in which lines have been posted, in order of first use." example:"[\"en\"]"`
 	Recognizer bool     `json:"recognizer" doc:"Whether the mesh's speech recognizer is switched on." example:"false"`
 	URL        bool     `json:"url" doc:"Whether the room has a caption URL." example:"true"`
+	Devices    string   `json:"devices,omitempty" doc:"Set to the spoken language, or und, while the speakers' devices caption their speech." example:"en"`
 
 	Translations        []string `json:"translations,omitempty" doc:"The languages into which the mesh translates the lines." example:"[\"en\",\"es\"]"`
 	RecognizerProblem   string   `json:"recognizerProblem,omitempty" doc:"Why the recognizer produces no lines: failing, waiting or unavailable." example:"failing"`
@@ -158,5 +166,8 @@ func (s *State) viewCaptions(v *View) {
 		problems := s.CurrentCaptionProblems()
 		v.Captions.Translations = slices.Clone(s.TranslationTargets())
 		v.Captions.RecognizerProblem, v.Captions.FailingTranslations = problems.Recognizer, problems.Translations
+		if c.Devices {
+			v.Captions.Devices = s.CaptionLanguage()
+		}
 	}
 }

@@ -48,3 +48,23 @@ func TestCaptionSettings(t *testing.T) {
 		t.Errorf("the key was not revoked (error: %v)", err)
 	}
 }
+
+func TestSpeakerHasOneRecognizer(t *testing.T) {
+	s := cast(t)
+	for _, c := range []struct {
+		cmd  SetCaptions
+		want Captions
+	}{
+		{SetCaptions{Devices: new(true)}, Captions{Devices: true}},
+		{SetCaptions{Recognizer: new(true)}, Captions{Recognizer: true}},
+		{SetCaptions{Devices: new(true)}, Captions{Devices: true}},
+	} {
+		events, err := s.Decide(time.Unix(1e9, 0), who("ada"), c.cmd)
+		for _, e := range events {
+			s.Apply(e)
+		}
+		if err != nil || !reflect.DeepEqual(s.Captions, c.want) {
+			t.Errorf("settings = %+v (%v), want %+v", s.Captions, err, c.want)
+		}
+	}
+}

@@ -12,7 +12,7 @@ import (
 func TestManagerHasTheHostsRights(t *testing.T) {
 	personal := []string{
 		"create", "handoff_request", "report", "request", "withdraw", "accept", "link_take", "unmute", "publish", "unpublish", "claim",
-		"record_agree", "record_refuse", "move_to_show",
+		"record_agree", "record_refuse", "move_to_show", "captioning",
 	}
 	for _, p := range Permissions() {
 		if p.Command == "create" {

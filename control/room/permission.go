@@ -92,6 +92,8 @@ var permissions = []Permission{
 	{"caption_url", Never, Never, Any, Any, Never, "creates, replaces or revokes the caption URL"},
 	{"caption_language", Never, Never, Never, Never, Any, "the first caption in a language was posted"},
 	{"caption_problems", Never, Never, Never, Never, Any, "the recognizer or the translation server has failed or recovered"},
+	{"captioning", Never, Own, Own, Own, Never, "whether one's device captions one's speech; during a microphone session"},
+	{"question_open", Never, Never, Never, Never, Any, "a listener writes the first question, and the host has chosen no policy"},
 	{"question_show", Never, Never, Any, Any, Never, "makes a written question the current one; while live"},
 	{"question_hide", Never, Never, Any, Any, Any, "the current question"},
 	{"question_answer", Never, Never, Any, Any, Never, "adds a chapter; while live"},

@@ -43,7 +43,7 @@ func cast(t *testing.T) *State {
 }
 
 // alone are the commands about oneself and nobody else.
-var alone = map[string]bool{"record_agree": true, "link_take": true, "request": true, "pin": true, "publish": true, "claim": true}
+var alone = map[string]bool{"record_agree": true, "link_take": true, "request": true, "pin": true, "publish": true, "claim": true, "captioning": true}
 
 // Every cell of the table, tried on oneself and on people of lower, equal and higher role.
 func TestEveryCell(t *testing.T) {
@@ -113,6 +113,7 @@ func commandOn(t *testing.T, name string, u rotunda.UserID) Command {
 		Record{}, StopRecording{}, DeleteRecording{}, EditRecording{}, AddRecordingCopy{Node: "n1"}, GiveConsent{}, WithdrawConsent{User: u}, MarkAttendanceReady{},
 		Forget{User: u},
 		SetCaptions{Recognizer: new(true)}, SetCaptionKey{linkKey}, AddCaptionLanguage{"en"}, ReportCaptionProblems{CaptionProblems{Recognizer: "failing"}},
+		ReportCaptioning{}, OpenQuestions{},
 		ShowQuestion{}, HideQuestion{}, AnswerQuestion{}, RemoveQuestion{}, OpenPoll{}, CountPoll{}, ClosePoll{}, HidePoll{}, RemovePoll{},
 		AddLanguage{"es"}, RemoveLanguage{"es"}, AssignInterpreter{u, "es"}, RemoveInterpreter{u},
 		Unpin{"p-" + PinID(u)}, Rotate{Turn: 60}, NextTurn{}, ExtendTurn{10}, StopRotation{}, Publish{Node: "n1"}, Unpublish{User: u, Epoch: 1}, Claim{},

@@ -115,7 +115,7 @@ func (e EventPublished) apply(s *State, h Header) {
 	s.change(e.User, func(p *Participant) {
 		p.Live, p.Lost = true, time.Time{}
 		p.Node, p.Epoch = e.Node, e.Epoch
-		p.Session, p.Counted = e.Session, e.Counted
+		p.Session, p.Counted, p.Captioned = e.Session, e.Counted, false
 	})
 	s.connect(e.User, e.Node)
 }

@@ -73,6 +73,26 @@ func (s *State) QuestionPolicy() QuestionPolicy {
 	return QuestionsOff
 }
 
+// OffersQuestions reports whether a listener's first question switches written questions on, so that a user who cannot speak can reach
+// the host. That applies while everyone may ask to speak, unless the host has chosen a policy for questions.
+func (s *State) OffersQuestions() bool {
+	p := s.Details.Policy
+	return p.Questions == "" && s.QuestionPolicy() == QuestionsOff && p.Requests == Everyone && s.Phase == Live && s.RaidSince.IsZero()
+}
+
+// OpenQuestions sets the policy to QuestionsManual, if State.OffersQuestions allows that.
+type OpenQuestions struct{}
+
+func (OpenQuestions) Name() string                         { return "question_open" }
+func (OpenQuestions) subject(*State, Actor) rotunda.UserID { return "" }
+
+func (OpenQuestions) decide(d *draft) error {
+	if !d.OffersQuestions() {
+		return nil
+	}
+	return Edit{Policy: PolicyEdit{"questions": QuestionsManual}}.decide(d)
+}
+
 // ShowQuestion makes a question the current one, and marks the previous one as answered, so that it has its chapter. Question.At is ignored.
 type ShowQuestion struct{ Question Question }
 

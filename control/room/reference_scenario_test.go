@@ -30,6 +30,7 @@ var exampleScenarios = [][]any{
 		step{"ada", AddWithdrawalKey{"a key of twenty bytes"}}, step{"ada", SetAdmission{Visibility: new(Unlisted)}},
 		step{"node", SetBot{User: "scribe", Node: "n1", Access: BotVoices}}, step{"node", SetBot{User: "scribe", Node: "n1", Access: BotDisconnected}},
 		step{"node", AddCaptionLanguage{"en"}},
+		step{"ada", SetCaptions{Devices: new(true)}}, "bob publish n1", step{"bob", ReportCaptioning{On: true}}, step{"bob", ReportCaptioning{}},
 		"ada warn_publicly bob Loud", "ada record_stop", "ada end", "node record_ready",
 		step{"ada", EditRecording{Begins: new(time.Date(2026, 11, 23, 20, 0, 10, 0, time.UTC))}}, step{"node", MarkRecordingReady{Duration: 20, Seq: math.MaxUint64}},
 		step{"node", MarkAttendanceReady{}}, step{"node", Forget{User: "bob", DeletedAt: time.Date(2026, 11, 23, 21, 0, 0, 0, time.UTC)}}, "ada erase",

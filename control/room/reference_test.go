@@ -87,6 +87,8 @@ var eventDocs = []struct {
 		{"accepted", "`user` accepted an invitation. They are on stage, muted."},
 		{"declined", "`user` declined an invitation, or it was revoked."},
 		{"captions_changed", "The caption settings or the caption URL changed, captions began in a new language, or the recognizer or a translation failed or recovered."},
+		{"captioned", "The device of `user` captions their speech, until their microphone connects again."},
+		{"uncaptioned", "The device of `user` has stopped captioning their speech."},
 		{"language_added", "An interpretation channel was added."},
 		{"language_removed", "An interpretation channel was removed."},
 		{"interpreter_assigned", "The user was assigned to an interpretation channel, and is muted."},

@@ -107,6 +107,8 @@ type Participant struct {
 	Counted bool    `json:",omitempty"` // the node of the latest mic session reports its runs
 	Trusted bool    `json:",omitempty"` // may unmute during the current raid
 
+	Captioned bool `json:",omitempty"` // the device of the latest mic session captions the user's speech
+
 	Session   rotunda.Session `json:",omitempty"` // of the latest mic session
 	Skeletons Skeletons       `json:"-"`          // of Name
 }

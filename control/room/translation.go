@@ -30,7 +30,7 @@ func (s *State) ReadableLanguages() []string {
 
 // FallbackLanguages returns the languages whose readers also receive the speech that has no caption in their language.
 func (s *State) FallbackLanguages() []string {
-	if len(s.Captions.Translations) == 0 {
+	if len(s.Captions.Translations) == 0 && !s.Captions.Devices {
 		return nil
 	}
 	return s.ReadableLanguages()

@@ -122,6 +122,7 @@ type ViewParticipant struct {
 
 	Silenced  bool `json:"silenced,omitempty" example:"true" doc:"Whether the user cannot unmute until a moderator allows it."`
 	Exempt    bool `json:"exempt,omitempty" example:"true" doc:"Whether a moderator has exempted the user from the loudness ceiling."`
+	Captioned bool `json:"captioned,omitempty" example:"true" doc:"Whether the user's device captions their speech."`
 	Lookalike bool `json:"lookalike,omitempty" example:"true" doc:"Whether the name looks like that of a host or co-host who outranks the user."`
 }
 
@@ -255,7 +256,7 @@ func (s *State) ViewAs(r Reader) View {
 		v.Participants[u] = ViewParticipant{
 			Name: p.Name, Role: p.Role, Muted: p.Muted, SSRC: p.SSRC, Live: p.Live, Node: p.Node, Since: p.Since, Away: unlessZero(p.Away), Bot: s.IsBot(u),
 			Lost: unlessZero(p.Lost), Avatar: clonePointer(p.Avatar), Silenced: s.Silenced(u), Exempt: p.Exempt,
-			Lookalike: similar.has(u, p.Role, p.Skeletons),
+			Lookalike: similar.has(u, p.Role, p.Skeletons), Captioned: p.Captioned && p.Live && s.Captions.Devices,
 		}
 	}
 	for i, t := range s.Talk() {

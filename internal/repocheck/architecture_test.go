@@ -66,6 +66,7 @@ var homes = map[string][]string{
 	"golang.org/x/text/language":              {"control/caption", "node/translate"},
 	"golang.org/x/text/cases":                 {"control/sanitize"},
 	"golang.org/x/text/unicode/norm":          {"control/sanitize"},
+	"golang.org/x/text/unicode/bidi":          {"control/caption"},
 	"golang.org/x/time/rate":                  {"*"},
 	"google.golang.org/protobuf":              {"internal/fields"},
 	"google.golang.org/grpc":                  {"control/eventlog/etcd"},

@@ -10,6 +10,7 @@ import (
 	"io"
 	"mime/multipart"
 	"net/http"
+	"slices"
 	"strings"
 
 	"rotunda/internal/dependency"
@@ -118,7 +119,8 @@ func (o openAI) transcribe(ctx context.Context, code string, samples []float32) 
 	}
 	switch message = strings.ToLower(message); {
 	case fault.Cause == dependency.RateLimited, res.StatusCode == http.StatusUnauthorized:
-	case strings.Contains(message, "language") && code != "":
+	case code != "" && strings.Contains(message, "language"),
+		code != "" && res.StatusCode == http.StatusInternalServerError && !slices.Contains(whisperLanguages, code): // Speaches gives no reason
 		fault.Err = fmt.Errorf("%w: %w", errLanguage, fault.Err)
 		return "", false, fault
 	case strings.Contains(message, "model") && res.StatusCode < http.StatusInternalServerError:

@@ -118,7 +118,7 @@ func TestVosk(t *testing.T) {
 		}
 		defer conn.Close(websocket.StatusNormalClosure, "")
 		conn.SetReadLimit(1 << 20)
-		if _, b, _ := conn.Read(r.Context()); string(b) != `{"config": {"sample_rate": 16000}}` {
+		if _, b, _ := conn.Read(r.Context()); string(b) != `{"config": {"sample_rate": 16000, "language": "pt"}}` {
 			t.Errorf("the first message is %q", b)
 		}
 		for received := 0; ; {

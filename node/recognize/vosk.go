@@ -1,12 +1,18 @@
 package recognize
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
+	"strings"
+	"sync"
 
 	"github.com/coder/websocket"
+
+	"rotunda/internal/dependency"
 )
 
 const (
@@ -18,20 +24,47 @@ const (
 // its own connection, because the end of the stream is the only way to request a final result from every version.
 type vosk struct{ server }
 
-func (v vosk) Recognize(ctx context.Context, _ string, audio <-chan Chunk, emit func(Result)) error {
+// voskSession is one call of Recognize.
+type voskSession struct {
+	server
+	language string // Vosk's own server ignores it, and Nextcloud's has no model without it
+	loaded   func() // called whenever the server confirms the language, as Nextcloud's does
+}
+
+func (v vosk) Recognize(ctx context.Context, language string, audio <-chan Chunk, emit func(Result)) error {
+	var holder sync.WaitGroup
+	defer holder.Wait()
+	holding, release := context.WithCancel(ctx)
+	defer release()
+	primary, _, _ := strings.Cut(strings.ToLower(language), "-")
+	s := voskSession{server: v.server, language: cmp.Or(primary, "en")}
+	s.loaded = sync.OnceFunc(func() { holder.Go(func() { s.holdModel(holding) }) })
 	for {
 		first, ok := receive(ctx, audio)
 		if !ok {
 			return ctx.Err()
 		}
-		if err := v.utterance(ctx, first, audio, emit); err != nil {
+		if err := s.utterance(ctx, first, audio, emit); err != nil {
 			return v.describe(err)
 		}
 	}
 }
 
+// holdModel keeps an idle connection until ctx ends. Nextcloud's server unloads a model with its last connection, and would
+// otherwise load it again for each utterance.
+func (v voskSession) holdModel(ctx context.Context) {
+	conn, err := v.dial(ctx)
+	if err != nil {
+		return // recognition is only slower
+	}
+	defer conn.CloseNow()
+	for err == nil {
+		_, _, err = conn.Read(ctx) // answers the server's pings
+	}
+}
+
 // utterance recognizes the utterance that starts with c.
-func (v vosk) utterance(ctx context.Context, c Chunk, audio <-chan Chunk, emit func(Result)) error {
+func (v voskSession) utterance(ctx context.Context, c Chunk, audio <-chan Chunk, emit func(Result)) error {
 	conn, err := v.dial(ctx)
 	if err != nil {
 		return err
@@ -40,7 +73,7 @@ func (v vosk) utterance(ctx context.Context, c Chunk, audio <-chan Chunk, emit f
 	var batch []byte
 	var speech span
 	send := func(kind websocket.MessageType, message []byte) error {
-		r, err := voskExchange(ctx, conn, kind, message)
+		r, err := v.exchange(ctx, conn, kind, message)
 		if err != nil {
 			return err
 		}
@@ -78,7 +111,7 @@ func (v vosk) utterance(ctx context.Context, c Chunk, audio <-chan Chunk, emit f
 	return nil
 }
 
-func (v vosk) dial(ctx context.Context) (*websocket.Conn, error) {
+func (v voskSession) dial(ctx context.Context) (*websocket.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	conn, res, err := websocket.Dial(ctx, v.url.String(), &websocket.DialOptions{HTTPClient: v.client, HTTPHeader: v.header()})
@@ -89,15 +122,16 @@ func (v vosk) dial(ctx context.Context) (*websocket.Conn, error) {
 		return nil, err
 	}
 	conn.SetReadLimit(responseMax)
-	if err := conn.Write(ctx, websocket.MessageText, fmt.Appendf(nil, `{"config": {"sample_rate": %d}}`, Rate)); err != nil {
+	config := fmt.Appendf(nil, `{"config": {"sample_rate": %d, "language": %q}}`, Rate, v.language)
+	if err := conn.Write(ctx, websocket.MessageText, config); err != nil {
 		_ = conn.CloseNow() // the write error is the cause
 		return nil, err
 	}
 	return conn, nil
 }
 
-// voskExchange sends one message and returns the server's answer.
-func voskExchange(ctx context.Context, conn *websocket.Conn, kind websocket.MessageType, message []byte) (Result, error) {
+// exchange sends one message and returns the server's answer.
+func (v voskSession) exchange(ctx context.Context, conn *websocket.Conn, kind websocket.MessageType, message []byte) (Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	if err := conn.Write(ctx, kind, message); err != nil {
@@ -106,6 +140,19 @@ func voskExchange(ctx context.Context, conn *websocket.Conn, kind websocket.Mess
 	_, answer, err := conn.Read(ctx)
 	if err != nil {
 		return Result{}, err
+	}
+	var confirmation struct{ Success *bool } // of the configuration; it precedes the first result
+	if json.Unmarshal(answer, &confirmation) == nil && confirmation.Success != nil {
+		if !*confirmation.Success {
+			return Result{}, &dependency.Fault{
+				Cause: dependency.Configuration, Key: "captions.language", Remedy: "choose a spoken language for which the server has a model",
+				Err: fmt.Errorf("%w %s", errLanguage, v.language),
+			}
+		}
+		v.loaded()
+		if _, answer, err = conn.Read(ctx); err != nil {
+			return Result{}, err
+		}
 	}
 	r, ok := parseResult(answer)
 	if !ok {
@@ -119,9 +166,17 @@ func parseResult(b []byte) (r Result, ok bool) {
 	var m struct{ Text, Partial *string }
 	switch err := json.Unmarshal(b, &m); {
 	case err == nil && m.Text != nil:
-		return Result{Text: *m.Text, Final: true}, true
+		return Result{Text: joinWords(*m.Text), Final: true}, true
 	case err == nil && m.Partial != nil:
-		return Result{Text: *m.Partial}, true
+		return Result{Text: joinWords(*m.Partial)}, true
 	}
 	return Result{}, false
+}
+
+// spacedWords matches Chinese or Japanese words with spaces between them.
+var spacedWords = regexp.MustCompile(`[\p{Han}\p{Hiragana}\p{Katakana}ー]+(?: [\p{Han}\p{Hiragana}\p{Katakana}ー]+)+`)
+
+// joinWords removes the spaces that Vosk puts between the words of languages that are written without any.
+func joinWords(text string) string {
+	return spacedWords.ReplaceAllStringFunc(text, func(words string) string { return strings.ReplaceAll(words, " ", "") })
 }

@@ -69,6 +69,8 @@ type home struct {
 	other    *desired.Pull // the program to watch, of the active home or of the standby; may be nil
 	watching *pulled       // the subscription to other
 	watches  atomic.Bool   // whether watching is set
+
+	deviceCaptions atomic.Bool // room.Captions.Devices; stored before set is called
 }
 
 func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
@@ -142,10 +144,11 @@ const talkCountSpeakersMin = 2
 
 // updateMixing starts or stops mixing. Call it after anything that may change whether the program is needed. The
 // program is needed if it or a channel has subscribers, or if the room is recorded or has at least talkCountSpeakersMin speakers.
-// Speakers hear each other without the program, but their talk time is counted from its frames. The caller holds h.mu.
+// Speakers hear each other without the program, but their talk time is counted from its frames. So is the time that earns a
+// speaker's device its captions. The caller holds h.mu.
 func (h *home) updateMixing() {
 	channels, changed := h.updateChannels()
-	countsTalk := len(h.sources) >= talkCountSpeakersMin || len(h.sources) > 0 && h.recordTarget.Load() != nil
+	countsTalk := len(h.sources) >= talkCountSpeakersMin || len(h.sources) > 0 && (h.recordTarget.Load() != nil || h.deviceCaptions.Load())
 	wanted := !h.closed && (channels || h.pub.Wanted() || h.writes() && countsTalk)
 	if wanted == h.mixing && !changed {
 		return

@@ -329,6 +329,7 @@ func (r *server) mix(d desired.Duties) {
 		d.fan.SetFramesMin(encoding.Frames)
 	}
 	if r.home != nil {
+		r.home.deviceCaptions.Store(r.state.Captions.Devices)
 		r.home.set(d.Mix, r.state.Interpretation.Languages, d.Watch)
 		r.home.setEncoding(encoding)
 		if d.Home {

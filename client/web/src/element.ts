@@ -25,7 +25,7 @@ class RotundaRoom extends HTMLElement {
     const query = parameters.toString();
     frame.src = `${link.origin}/embed/${path}${query && `?${query}`}`;
     frame.title = this.title || "Live audio room";
-    frame.allow = "autoplay";
+    frame.allow = "autoplay; translator";
     frame.style.cssText = "border: 0; inline-size: 100%; max-inline-size: 480px; block-size: 190px";
     this.replaceChildren(frame);
   }

@@ -1,9 +1,13 @@
 // The captions of the embedded player (see embed.ts).
 import type { CaptionState, Room, View } from "./client/client.ts";
-import { captionLanguages, languageName, startsTurn } from "./client/core/captions.ts";
+import { captionLanguages, languageName, startsTurn, uncaptioned } from "./client/core/captions.ts";
+import { DeviceTranslation } from "./client/room/device-translation.ts";
 
 /** The labels that the captions use. */
-export type CaptionWords = Record<"noCaptions" | "failed" | "connecting" | "reconnecting" | "automatic" | "translated" | "recognizer" | "translation", string>;
+export type CaptionWords = Record<
+  "noCaptions" | "failed" | "connecting" | "reconnecting" | "automatic" | "translated" | "recognizer" | "translation" | "uncaptioned",
+  string
+>;
 
 /** The history follows new lines while it is scrolled to within this many pixels of its end. */
 const followPx = 24;
@@ -19,8 +23,10 @@ export class EmbedCaptions {
   #room: Room | undefined; // set while the captions are on
   #unsubscribe: (() => void) | undefined;
   #language = ""; // the user's choice, or ""
-  #shown = ""; // the language of the lines on screen
-  #state: CaptionState | undefined;
+  #state: CaptionState | undefined; // as the room sends it
+  #offered: string[] = []; // the room's languages
+  #missing = ""; // the names of the speakers without captions
+  readonly #translation = new DeviceTranslation(navigator.languages[0] ?? "", () => this.#refresh());
 
   /** open returns the player's room and connects to it if necessary. release is called when the captions no longer need it. */
   constructor(words: CaptionWords, open: () => Room, release: () => void) {
@@ -32,8 +38,9 @@ export class EmbedCaptions {
     this.#select?.addEventListener("change", () => {
       this.#language = this.#select!.value;
       this.#switch(this.#room);
+      if (!this.#offered.includes(this.#language)) this.#translation.download();
     });
-    this.#original?.addEventListener("change", () => this.#state && this.#render(this.#state));
+    this.#original?.addEventListener("change", () => this.#refresh());
   }
 
   get on(): boolean {
@@ -45,19 +52,31 @@ export class EmbedCaptions {
     if (this.on) this.#switch(room);
   }
 
-  /** update shows the button if the room has captions, and lists their languages. */
+  /** update shows the button if the room has captions, and follows their languages and speakers. */
   update(view: View): void {
     if (!this.#button || !this.#select) return;
     this.#button.hidden = !view.captions && !this.on;
-    const languages = captionLanguages(view);
-    if (languages.join() !== Array.from(this.#select.options, ({ value }) => value).join())
-      this.#select.replaceChildren(...languages.map((tag) => new Option(languageName(tag), tag, false, tag === this.#shown)));
-    this.#select.hidden = !this.on || this.#select.length < 2;
+    this.#offered = captionLanguages(view);
+    this.#missing = uncaptioned(view).join(", ");
+    this.#refresh();
+  }
+
+  #refresh(): void {
+    if (this.#state) this.#render(this.#state);
+  }
+
+  #list(languages: string[], current: string): void {
+    const select = this.#select!;
+    if (languages.join() !== Array.from(select.options, ({ value }) => value).join())
+      select.replaceChildren(...languages.map((tag) => new Option(languageName(tag), tag)));
+    if (select.value !== current) select.value = current;
+    select.hidden = select.length < 2;
   }
 
   #switch(room: Room | undefined): void {
     this.#unsubscribe?.();
     this.#room = room;
+    this.#state = undefined;
     this.#unsubscribe = room?.captions((state) => this.#render(state), { languages: [this.#language, ...navigator.languages] });
     document.body.classList.toggle("captioned", this.on);
     this.#button!.setAttribute("aria-pressed", String(this.on));
@@ -68,10 +87,11 @@ export class EmbedCaptions {
   }
 
   #render(state: CaptionState): void {
-    const { status, language, lines, problem } = (this.#state = state);
+    this.#state = state;
+    const { status, language, lines, problem, extra } = this.#translation.read(state, this.#offered, this.#language);
     const log = this.#log!;
     const following = log.scrollHeight - log.scrollTop - log.clientHeight <= followPx;
-    if (language !== this.#shown) this.#select!.value = this.#shown = language;
+    this.#list(extra ? [...this.#offered, extra] : this.#offered, language);
     // Paragraphs are reused, so that a screen reader's position and the user's selection survive new lines.
     const unused = new Map([...log.querySelectorAll("p")].map((p) => [p.dataset["id"], p]));
     let previous: Element | undefined;
@@ -95,6 +115,14 @@ export class EmbedCaptions {
     const empty = status === "connecting" ? words.connecting : words.noCaptions;
     const notice = status === "failed" || status === "reconnecting" ? words[status] : problem ? words[problem] : lines.length > 0 ? "" : empty;
     if (notice) show("", "auto", document.documentElement.lang, "", notice);
+    if (this.#missing)
+      show(
+        " missing",
+        "auto",
+        document.documentElement.lang,
+        "",
+        words.uncaptioned.replace("{}", () => this.#missing),
+      );
     for (const p of unused.values()) p.remove();
     const translating = lines.some(({ original }) => original);
     this.#automatic!.hidden = !lines.some(({ machine }) => machine);

@@ -30,15 +30,17 @@ var captionCall = peercall.Method[captionRequest, captionResponse]{Protocol: pee
 
 // captionRequest posts lines or, if it has none, reads the history.
 type captionRequest struct {
-	Room  rotunda.RoomID  `json:"room"`
-	Posts []caption.Post  `json:"posts,omitempty"`
-	URL   caption.URLPost `json:"url,omitzero"`    // with Posts: their origin; without: read only this URL's last number
-	After uint64          `json:"after,omitempty"` // read the entries after this Seq
+	Room   rotunda.RoomID  `json:"room"`
+	Posts  []caption.Post  `json:"posts,omitempty"`
+	URL    caption.URLPost `json:"url,omitzero"`     // with Posts: their origin; without: read only this URL's last number
+	Device bool            `json:"device,omitempty"` // Posts has one line, from the device of its speaker
+	After  uint64          `json:"after,omitempty"`  // read the entries after this Seq
 }
 
 type captionResponse struct {
 	OK      bool            `json:"ok"` // false: the node is not the home, or not yet
 	Limited bool            `json:"limited,omitempty"`
+	Unheard bool            `json:"unheard,omitempty"` // see errUnheard
 	Entries []caption.Entry `json:"entries,omitempty"`
 	URLSeq  uint64          `json:"urlSeq,omitempty"`
 	More    bool            `json:"more,omitempty"` // with Entries: later ones did not fit
@@ -48,11 +50,11 @@ type captionResponse struct {
 // in the room's regions, and returns when the room's home has accepted the lines. It does not check permissions.
 // Errors wrap caption.ErrInvalid, caption.ErrRate, caption.ErrUnavailable or a refusal of package room.
 func (sv *service) post(ctx context.Context, id rotunda.RoomID, posts []caption.Post) error {
-	return sv.postFromURL(ctx, id, posts, caption.URLPost{})
+	return sv.submit(ctx, id, captionRequest{Posts: posts})
 }
 
-// postFromURL is like post, and also records the sequence number of a post to the caption URL.
-func (sv *service) postFromURL(ctx context.Context, id rotunda.RoomID, posts []caption.Post, from caption.URLPost) error {
+// submit is like post, for a request that may name the origin of its lines. Its error may also be errUnheard.
+func (sv *service) submit(ctx context.Context, id rotunda.RoomID, q captionRequest) error {
 	sv.host.Rooms.KeepLoaded(id) // keeps the room loaded between posts
 	c, release, err := sv.hold(ctx, id)
 	if err != nil {
@@ -60,18 +62,19 @@ func (sv *service) postFromURL(ctx context.Context, id rotunda.RoomID, posts []c
 	}
 	defer release()
 	result := "refused"
-	defer func() { sv.host.Metrics.CaptionLines.With(result).Add(float64(len(posts))) }()
-	cleaned, err := c.prepare(ctx, posts)
-	if err != nil {
+	defer func(lines int) { sv.host.Metrics.CaptionLines.With(result).Add(float64(lines)) }(len(q.Posts))
+	if q.Posts, err = c.prepare(ctx, q.Posts, q.Device); err != nil {
 		return err
 	}
-	response, err := c.callHome(ctx, captionRequest{Posts: cleaned, URL: from})
+	response, err := c.callHome(ctx, q)
 	switch {
 	case err != nil:
 		result = "failed"
 		return err
 	case response.Limited:
 		return caption.ErrRate
+	case response.Unheard:
+		return errUnheard
 	}
 	result = "accepted"
 	return nil
@@ -88,8 +91,9 @@ func (sv *service) lastURLSeq(ctx context.Context, id rotunda.RoomID, keyHash st
 	return response.URLSeq, err
 }
 
-// prepare validates posts, fills in their defaults and records new languages in the room's log.
-func (c *roomCaptions) prepare(ctx context.Context, posts []caption.Post) ([]caption.Post, error) {
+// prepare validates posts, fills in their defaults and records new languages in the room's log. Posts from a device have their
+// own rate limit, so that those which the home refuses do not crowd out other lines.
+func (c *roomCaptions) prepare(ctx context.Context, posts []caption.Post, device bool) ([]caption.Post, error) {
 	if len(posts) < 1 || len(posts) > caption.BatchMax {
 		return nil, fmt.Errorf("%w: a post must have 1 to %d lines", caption.ErrInvalid, caption.BatchMax)
 	}
@@ -125,7 +129,7 @@ func (c *roomCaptions) prepare(ctx context.Context, posts []caption.Post) ([]cap
 		}
 		cleaned[i] = p
 	}
-	if !c.posted.AllowN(time.Now(), len(posts)) {
+	if !device && !c.posted.AllowN(time.Now(), len(posts)) {
 		return nil, caption.ErrRate
 	}
 	for _, p := range cleaned {
@@ -214,15 +218,36 @@ func (c *roomCaptions) serve(q captionRequest) captionResponse {
 		response.OK = false
 	case len(q.Posts) == 0:
 		response.URLSeq = c.history.LastURLSeq(q.URL.KeyHash)
+	case q.Device && c.history.Redundant(q.Posts[0], c.room.Time(time.Now())):
+	case q.Device && !c.spend(q.Posts[0]):
+		response.Unheard = true
 	case !c.accepted.AllowN(time.Now(), len(q.Posts)):
 		response.Limited = true
 	default:
+		if q.URL.KeyHash != "" {
+			q.Posts, q.URL = c.history.Continue(q.Posts[0], q.URL, c.room.Time(time.Now()))
+		}
 		for _, p := range q.Posts {
 			c.accept(p, q.URL)
 		}
 		c.share()
 	}
 	return response
+}
+
+// spend reports whether the room has heard enough of a speaker for a line from their device.
+func (c *roomCaptions) spend(p caption.Post) bool {
+	c.activityMu.Lock()
+	defer c.activityMu.Unlock()
+	return c.allowance.Spend(p, time.Now())
+}
+
+// finishPaused makes the lines final whose source will not do so. The caller holds c.mu, and c.pub is set.
+func (c *roomCaptions) finishPaused() {
+	for p, from := range c.history.Paused(c.room.Time(time.Now())) {
+		c.accept(p, from)
+		c.share()
+	}
 }
 
 // accept orders a post, attributes it and publishes it. The caller holds c.mu, and c.pub is set.
@@ -286,4 +311,5 @@ func (c *roomCaptions) spoke(u rotunda.UserID, now time.Time) {
 	c.activityMu.Lock()
 	defer c.activityMu.Unlock()
 	c.activity.Add(u, now)
+	c.allowance.Add(u, now)
 }

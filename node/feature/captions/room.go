@@ -49,8 +49,9 @@ type roomCaptions struct {
 	posted   *rate.Limiter                   // lines submitted at this node
 	accepted *rate.Limiter                   // lines accepted as the home
 
-	activityMu sync.Mutex // guards activity; taken for each frame of the program
+	activityMu sync.Mutex // guards activity and allowance; taken for each frame of the program
 	activity   caption.Activity
+	allowance  caption.Allowance
 
 	mu       sync.Mutex // guards what follows; taken after the room's lock
 	state    *room.State
@@ -229,6 +230,7 @@ func (c *roomCaptions) publish(ctx context.Context, stream rotunda.StreamID, rep
 	defer heartbeat.Stop()
 	for ctx.Err() == nil {
 		c.mu.Lock()
+		c.finishPaused()
 		c.send(caption.Update{LastFinal: c.history.LastFinal()})
 		c.mu.Unlock()
 		wait.Either(ctx, heartbeat.C, pub.WantedChanged())

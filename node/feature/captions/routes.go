@@ -35,12 +35,14 @@ type (
 	}
 	captionSettingsEdit struct {
 		Recognizer *bool   `json:"recognizer,omitempty" example:"true" doc:"Switch the mesh's speech recognizer on or off."`
+		Devices    *bool   `json:"devices,omitempty" example:"false" doc:"Let each speaker's device caption their speech. This and recognizer switch each other off."`
 		Language   *string `json:"language,omitempty" example:"en" doc:"The language of the recognizer and of lines that name none. An empty value selects the room's language."`
 
 		Translations *[]string `json:"translations,omitempty" example:"[\"es\"]" doc:"Up to 10 languages to translate into. An empty list turns translation off."`
 	}
 	captionSettings struct {
 		Recognizer          bool   `json:"recognizer" example:"false" doc:"Whether the mesh's speech recognizer is switched on."`
+		Devices             bool   `json:"devices" example:"false" doc:"Whether each speaker's device may caption their speech."`
 		RecognizerAvailable bool   `json:"recognizerAvailable" example:"true" doc:"Whether the operator has configured a recognizer for this room."`
 		RecognizerProblem   string `json:"recognizerProblem,omitempty" example:"failing" doc:"Why the recognizer produces no captions although it is on: failing, waiting (for capacity) or unavailable."`
 		Language            string `json:"language" example:"en" doc:"The language of the recognizer and of lines that name none. It is und if unknown."`
@@ -85,6 +87,7 @@ func (a *routes) register() {
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 	}, a.setCaptionSettings)
 	a.registerCaptionStream(path)
+	a.registerDeviceCaptions(path+"/device", errs)
 	a.registerCaptionURL(path+"/url", errs)
 }
 
@@ -153,6 +156,7 @@ func (a *routes) captionSettings(s *room.State) *captionSettingsAnswer {
 		Recognizer: s.Captions.Recognizer, RecognizerAvailable: a.service.recognizerAvailable(s), Language: s.CaptionLanguage(), URL: s.Captions.KeyHash != "",
 		Translations: append([]string{}, s.Captions.Translations...), TranslationAvailable: a.translationAvailable(s),
 		RecognizerProblem: problems.Recognizer, FailingTranslations: problems.Translations,
+		Devices: s.Captions.Devices,
 	}}
 }
 
@@ -173,7 +177,10 @@ func (a *routes) setCaptionSettings(ctx context.Context, in *api.RoomAnd[caption
 	if tags := in.Body.Translations; tags != nil && len(*tags) > len(s.Captions.Translations) && !a.translationAvailable(s) {
 		return nil, errNoTranslation
 	}
-	change := room.SetCaptions{Recognizer: in.Body.Recognizer, Language: in.Body.Language, Translations: in.Body.Translations}
+	if on := in.Body.Devices; on != nil && *on && !allCoresHave(a.service.host.Mesh.Cores(), rotunda.CapabilityDeviceCaptions) {
+		return nil, errOlderNode
+	}
+	change := room.SetCaptions{Recognizer: in.Body.Recognizer, Devices: in.Body.Devices, Language: in.Body.Language, Translations: in.Body.Translations}
 	if s, err = a.Execute(ctx, s.ID, change); err != nil {
 		return nil, err
 	}

@@ -69,7 +69,7 @@ func (a *routes) registerCaptionURL(path string, errs []int) {
 		ID: "postCaptionText", Method: http.MethodPost, Path: url, Tag: captionsTag, Summary: "Post a line to the caption URL",
 		About: "Accepts Zoom's closed caption protocol. The body is one final line of plain text, in UTF-8, or in UTF-16 or Windows-1252 if " +
 			"Content-Type says so. A " +
-			"post that repeats the seq and text of a recent one is ignored.",
+			"post that repeats the seq and text of a recent one is ignored. A post that overlaps the previous one continues its line.",
 		Purpose: api.ForCaptionURL, Consistency: api.Preferred, IgnoresUnknownQuery: true, Errors: append([]int{http.StatusRequestTimeout, http.StatusRequestEntityTooLarge}, errs...),
 		Request:   &api.Content{Description: "The line.", Types: text},
 		Responses: map[int]api.Content{http.StatusOK: {Description: "The current time.", Types: text}},
@@ -162,9 +162,8 @@ func (a *routes) postCaptionText(r *http.Request, in *captionTextCall) error {
 	if err != nil || rotunda.Blank(text) { // captioning software sends empty posts to test the connection
 		return err
 	}
-	post, from := caption.Post{Text: text, Language: fromZoomLanguage(in.Language)}, caption.URLPost{}
+	post, from := caption.Post{Text: text, Language: fromZoomLanguage(in.Language)}, caption.URLPost{KeyHash: captionKeyID(s)}
 	if in.Seq != "" {
-		from.KeyHash = captionKeyID(s)
 		if from.Seq, err = strconv.ParseUint(strings.TrimSpace(in.Seq), 10, 64); err != nil {
 			return fmt.Errorf("%w: seq must be a whole number", caption.ErrInvalid)
 		}
@@ -173,7 +172,8 @@ func (a *routes) postCaptionText(r *http.Request, in *captionTextCall) error {
 		post.ID = fmt.Sprintf("url-%d-%x", from.Seq, sum[:6])
 	}
 	lines := []caption.Post{post}
-	return a.metered(r.Context(), token.Claims{User: s.Host}, s, lines, func() error { return a.service.postFromURL(r.Context(), s.ID, lines, from) })
+	submit := func() error { return a.service.submit(r.Context(), s.ID, captionRequest{Posts: lines, URL: from}) }
+	return a.metered(r.Context(), token.Claims{User: s.Host}, s, lines, submit)
 }
 
 // fromZoomLanguage corrects the tag jp-JP, which Zoom's caption API documents for Japanese.

@@ -18,7 +18,7 @@ var cacheable = map[reflect.Type][]string{
 		StartsAt CreatedAt StartedAt EndedAt HeldUntil Host StandIn Home Epoch Origin Participants Bots Floor Locked Policy Queue Raid Rotation
 		Refreshed Invitations Pins Warnings Recording Captions Interpretation Questions Poll Polls Attendance Handoff SpokeSeconds
 		Cancelled Repeat Series SeriesRecorded`),
-	reflect.TypeFor[room.ViewParticipant](): strings.Fields("Name Role Muted SSRC Live Node Since Lost Away Bot Avatar Silenced Exempt Lookalike"),
+	reflect.TypeFor[room.ViewParticipant](): strings.Fields("Name Role Muted SSRC Live Node Since Lost Away Bot Avatar Silenced Exempt Captioned Lookalike"),
 	reflect.TypeFor[room.Policy](): strings.Fields(`SpeakersMax CohostsMax Requests FloorLock MuteOnEntry Reactions WarningsMax Sanction Turn
 		HostHold HoldMax ReturnMax ArriveMax Questions Participation NewGuestMinutes Quality Ceiling`),
 	reflect.TypeFor[room.StandIn]():            strings.Fields("For Role"),
@@ -30,7 +30,7 @@ var cacheable = map[reflect.Type][]string{
 	reflect.TypeFor[room.ViewPin]():            strings.Fields("URL Note User Name At Approved Place"),
 	reflect.TypeFor[room.ViewWarning]():        strings.Fields("Count At Reason Public Name"),
 	reflect.TypeFor[room.ViewRecording]():      strings.Fields("On Suspended Since Access Shared Ready Agreed Owner OwnerName"),
-	reflect.TypeFor[room.ViewCaptions]():       strings.Fields("Languages Translations RecognizerProblem FailingTranslations Recognizer URL"),
+	reflect.TypeFor[room.ViewCaptions]():       strings.Fields("Languages Translations RecognizerProblem FailingTranslations Recognizer URL Devices"),
 	reflect.TypeFor[room.ViewInterpretation](): strings.Fields("Languages Interpreters"),
 	reflect.TypeFor[room.ViewQuestions]():      strings.Fields("Policy Current LastAnswered"),
 	reflect.TypeFor[room.Question]():           strings.Fields("ID Text Name At"),

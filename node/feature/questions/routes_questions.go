@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/report"
 	"rotunda/control/room"
@@ -206,12 +207,15 @@ func (a *routes) ask(ctx context.Context, in *askCall) (*api.BodyOf[questionBody
 	if err != nil {
 		return nil, err
 	}
-	if c.state.QuestionPolicy() == room.QuestionsOff {
-		return nil, errOff
-	}
 	text, err := room.QuestionText(in.Body.Text)
+	if err == nil && c.state.OffersQuestions() {
+		c.state, err = a.cfg.Control.Do(control.WithKey(ctx, ""), c.state.ID, room.Actor{System: true}, room.OpenQuestions{})
+	}
 	if err != nil {
 		return nil, err
+	}
+	if c.state.QuestionPolicy() == room.QuestionsOff {
+		return nil, errOff
 	}
 	r, err := a.sv.load(ctx, c.state.ID)
 	if err != nil {

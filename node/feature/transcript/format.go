@@ -92,9 +92,9 @@ func WebVTT(cues []Cue) []byte {
 		b = append(b, "NOTE "+machineNote+"\n\n"...)
 	}
 	for _, c := range cues {
-		text := caption.EscapeVTT(c.Text)
+		text := caption.DirectionMark(c.Text, c.Language) + caption.EscapeVTT(c.Text)
 		if name := strings.TrimSpace(c.Name); name != "" {
-			text = "<v " + caption.EscapeVTT(name) + ">" + text + "</v>"
+			text = "<v " + caption.VoiceVTT(name) + ">" + text + "</v>"
 		}
 		b = appendCueTime(append(appendCueTime(b, c.From), " --> "...), c.Until)
 		b = append(b, "\n"+text+"\n\n"...)

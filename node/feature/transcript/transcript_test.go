@@ -389,8 +389,8 @@ func TestFormats(t *testing.T) {
 		line(5000, 11_000, "trimmed"), line(9000, 12_500, "<b>a</b> --> &\n\nb"), {Text: "[music]", Machine: true, Start: 3_671_007, End: 3_671_007},
 		line(7_210_500, 7_210_900, "late"), line(7_210_900, 7_215_000, "trimmed"),
 	}, func(u rotunda.UserID) string { return map[rotunda.UserID]string{"ada": "A>da"}[u] })
-	vtt := "WEBVTT\n\nNOTE " + machineNote + "\n\n00:00:00.000 --> 00:00:02.500\n<v A&gt;da>&lt;b&gt;a&lt;/b&gt; --&gt; &amp;  b</v>\n\n" +
-		"01:01:01.007 --> 01:01:03.007\n[music]\n\n01:59:59.800 --> 02:00:00.000\n<v A&gt;da>late</v>\n\n"
+	vtt := "WEBVTT\n\nNOTE " + machineNote + "\n\n00:00:00.000 --> 00:00:02.500\n<v A＞da>&lt;b&gt;a&lt;/b&gt; --&gt; &amp;  b</v>\n\n" +
+		"01:01:01.007 --> 01:01:03.007\n[music]\n\n01:59:59.800 --> 02:00:00.000\n<v A＞da>late</v>\n\n"
 	if got := string(WebVTT(cues)); got != vtt {
 		t.Errorf("WebVTT = %q, want %q", got, vtt)
 	}

@@ -473,6 +473,7 @@ var takesNothingBack = []string{
 	"POST /v1/guests/recovery/redeem", "POST /v1/guests/token", "POST /v1/hosts/{user}/reports", "POST /v1/operator/nodes/{node}/drain",
 	"POST /v1/operator/reports/{report}/ack", "POST /v1/operator/rooms/{room}/listen", "POST /v1/operator/webhooks",
 	"POST /v1/operator/webhooks/{id}/replay", "POST /v1/operator/webhooks/{id}/test", "POST /v1/room-tokens", "POST /v1/rooms", "POST ~/captions",
+	"POST ~/captions/device", "PUT ~/captions/device",
 	"POST ~/closedcaption", "POST ~/handoff-requests", "POST ~/handoff-requests/{user}/accept",
 	"POST ~/handoff-requests/{user}/decline", "POST ~/hls-reports", "POST ~/host-token", "POST ~/invitations", "POST ~/invitations/{user}/accept",
 	"POST ~/pins", "POST ~/pins/{pin}/approve", "POST ~/playback", "POST ~/polls", "POST ~/questions", "POST ~/questions/{question}/answer",

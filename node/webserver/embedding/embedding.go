@@ -141,7 +141,7 @@ func (s Server) Describe(w http.ResponseWriter, r *http.Request) {
 		Thumbnail: c.thumbnail, ThumbnailWidth: preview.Width, ThumbnailHeight: preview.Height,
 	}
 	out.HTML = `<iframe src="` + template.HTMLEscapeString(c.player) + `" width="` + strconv.Itoa(out.Width) + `" height="` + strconv.Itoa(out.Height) +
-		`" style="border: 0" allow="autoplay" title="` + template.HTMLEscapeString(c.title) + `"></iframe>`
+		`" style="border: 0" allow="autoplay; translator" title="` + template.HTMLEscapeString(c.title) + `"></iframe>`
 	h := w.Header()
 	h.Set("Content-Type", "application/json; charset=utf-8")
 	h.Set("X-Content-Type-Options", "nosniff")

@@ -121,7 +121,7 @@ func TestDescribe(t *testing.T) {
 	if got.Version != "1.0" || got.Type != "rich" || got.Author != "Ada" || got.Width != 300 || got.Height != height || got.Title != `Tides & "<b>salt"` {
 		t.Errorf("unexpected oEmbed response %+v", got)
 	}
-	if want := `<iframe src="` + node + `/embed/tides" width="300" height="190" style="border: 0" allow="autoplay" title="Tides &amp; &#34;&lt;b&gt;salt&#34;"></iframe>`; got.HTML != want {
+	if want := `<iframe src="` + node + `/embed/tides" width="300" height="190" style="border: 0" allow="autoplay; translator" title="Tides &amp; &#34;&lt;b&gt;salt&#34;"></iframe>`; got.HTML != want {
 		t.Errorf("%s\nwant %s", got.HTML, want)
 	}
 	if a := get(h, "/oembed?format=xml&url="+node+"/r/tides"); a.Code != http.StatusNotImplemented {

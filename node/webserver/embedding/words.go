@@ -49,6 +49,7 @@ type words struct {
 	ShowOriginal     string `json:"-"`
 	RecognizerFails  string `json:"recognizer"`
 	TranslationFails string `json:"translation"`
+	Uncaptioned      string `json:"uncaptioned"` // {} stands for names
 }
 
 // english is the fallback for languages without a translation.
@@ -68,6 +69,7 @@ var english = words{
 	"Cannot connect right now. Try again.",
 	"Nothing scheduled yet",
 	"Machine translation", "Show original", "Automatic captions are not working right now.", "Translation is not working right now.",
+	"Not captioned: {}",
 }
 
 // translations holds the labels in the web client's languages.
@@ -90,6 +92,7 @@ var translations = map[string]words{
 		"No se puede conectar ahora. Inténtalo de nuevo.",
 		"Aún no hay nada programado",
 		"Traducción automática", "Mostrar original", "Los subtítulos automáticos no funcionan ahora.", "La traducción no funciona ahora.",
+		"Sin subtítulos: {}",
 	},
 	"pt": {
 		"Ouvir", "Pausar", "Conectando…", "Reconectando…", "Com alguns segundos de atraso", "bot", "Bots que recebem cada voz separadamente:",
@@ -107,6 +110,7 @@ var translations = map[string]words{
 		"Não é possível conectar agora. Tente novamente.",
 		"Nada agendado ainda",
 		"Tradução automática", "Mostrar original", "As legendas automáticas não estão funcionando.", "A tradução não está funcionando.",
+		"Sem legendas: {}",
 	},
 	"fr": {
 		"Écouter", "Mettre en pause", "Connexion…", "Reconnexion…", "Avec quelques secondes de retard", "robot",
@@ -125,6 +129,7 @@ var translations = map[string]words{
 		"Connexion impossible pour le moment. Réessayez.",
 		"Rien de prévu pour le moment",
 		"Traduction automatique", "Afficher l’original", "Les sous-titres automatiques sont indisponibles.", "La traduction est indisponible.",
+		"Sans sous-titres : {}",
 	},
 	"id": {
 		"Dengarkan", "Jeda", "Menghubungkan…", "Menghubungkan ulang…", "Tertinggal beberapa detik", "bot",
@@ -142,6 +147,7 @@ var translations = map[string]words{
 		"Tidak dapat terhubung saat ini. Coba lagi.",
 		"Belum ada jadwal",
 		"Terjemahan mesin", "Tampilkan teks asli", "Takarir otomatis sedang tidak berfungsi.", "Terjemahan sedang tidak berfungsi.",
+		"Tanpa takarir: {}",
 	},
 	"ar": {
 		"استمع", "إيقاف مؤقت", "جارٍ الاتصال…", "إعادة الاتصال…", "متأخر بضع ثوانٍ", "روبوت", "روبوتات تتلقى كل صوت على حدة:",
@@ -159,6 +165,7 @@ var translations = map[string]words{
 		"تعذّر الاتصال الآن. حاول مرة أخرى.",
 		"لا شيء مجدول بعد",
 		"ترجمة آلية", "عرض النص الأصلي", "الشرح النصي التلقائي لا يعمل الآن.", "الترجمة لا تعمل الآن.",
+		"بلا شرح نصي: {}",
 	},
 	"hi": {
 		"सुनें", "रोकें", "जुड़ रहा है…", "फिर जुड़ रहा है…", "कुछ सेकंड पीछे", "बॉट", "हर आवाज़ अलग-अलग पाने वाले बॉट:",
@@ -176,6 +183,7 @@ var translations = map[string]words{
 		"अभी कनेक्ट नहीं हो पा रहा। फिर कोशिश करें।",
 		"अभी कुछ शेड्यूल नहीं है",
 		"मशीनी अनुवाद", "मूल पाठ दिखाएँ", "स्वचालित कैप्शन अभी काम नहीं कर रहे।", "अनुवाद अभी काम नहीं कर रहा।",
+		"बिना कैप्शन: {}",
 	},
 	"de": {
 		"Zuhören", "Pause", "Verbinden…", "Neu verbinden…", "Um einige Sekunden verzögert", "Bot", "Bots, die jede Stimme einzeln empfangen:",

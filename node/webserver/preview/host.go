@@ -109,7 +109,7 @@ func (p *painter) paintHost(c Preview, avatar image.Image) ([]byte, error) {
 		live = c.Title
 	}
 	name, _ := p.bold.drawable(c.Host)
-	if err := p.column(to, cmp.Or(name, p.name()), live, c.Profile.Bio); err != nil {
+	if err := p.column(to, cmp.Or(name, tagline), live, c.Profile.Bio); err != nil {
 		return nil, err
 	}
 	p.portrait(to, avatar, image.Pt(domeX, domeY), avatarSize)

@@ -92,7 +92,10 @@ func (p *painter) blank() ([]byte, error) {
 	return p.encode(to)
 }
 
-// paint is the picture of a room. What no font here has is left out: the tags say it.
+// untitled replaces a title that no font can draw. The service's name would look like the room's own.
+const untitled = "Audio room"
+
+// paint draws the image of a room. It omits the texts that no font can draw. The page's tags have them.
 func (p *painter) paint(c Preview, avatar image.Image) ([]byte, error) {
 	to := p.ground()
 	w := wordsOf(c.Language)
@@ -104,7 +107,7 @@ func (p *painter) paint(c Preview, avatar image.Image) ([]byte, error) {
 		host = with(w.hosted, name)
 	}
 	title, _ := p.bold.drawable(c.Title)
-	title = cmp.Or(title, p.name())
+	title = cmp.Or(title, untitled)
 	people := c.people(w)
 	if c.Locked {
 		people = joined(people, w.locked)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -101,11 +102,11 @@ func TestWhatIsDrawn(t *testing.T) {
 	}
 }
 
-// What no font here has is not drawn at all: the picture is then the product's, never a row of boxes.
+// A title that no font can draw is replaced by a neutral heading, and never by boxes or the service's name.
 func TestScriptsThatAreNotThere(t *testing.T) {
 	p := newTestPainter(t)
 	nameless := tides
-	nameless.Title = product
+	nameless.Title = untitled
 	want := drawn(t, p, "nameless", nameless)
 	for _, title := range []string{"غرفة عربية", "हिन्दी का कमरा", "日本語の部屋", "mixed עברית title", "👏👏", ""} {
 		c := tides
@@ -170,6 +171,16 @@ func BenchmarkPaint(b *testing.B) {
 	for b.Loop() {
 		if _, err := p.paint(tides, nil); err != nil {
 			b.Fatal(err)
+		}
+	}
+}
+
+func TestTagsHaveWhatTheImageLacks(t *testing.T) {
+	for _, names := range [][2]string{{"日本語の部屋", "山田"}, {"غرفة عربية", "ليلى"}} {
+		c := tides
+		c.Title, c.Host = names[0], names[1]
+		if p := pageOf("https://example.org", c); p.title != c.Title || !strings.Contains(p.description, c.Host) {
+			t.Errorf("the tags of %q by %q: %+v", c.Title, c.Host, p)
 		}
 	}
 }

@@ -88,7 +88,7 @@ func TestPageCaptions(t *testing.T) {
 func setUpCaptions(l *layoutChecker, ada *e2e.Caller) {
 	l.t.Helper()
 	l.menu("Set up captions")
-	l.sees("Automatic captions are not available")
+	l.sees("Captions from speakers’ devices")
 	l.press("Create caption URL")
 	l.sees("Revoke caption URL")
 	l.sees("/closedcaption?")

@@ -1,4 +1,5 @@
 import { languageName } from "../client/core/captions.ts";
+import { sameLanguage } from "../client/core/language.ts";
 import { locale } from "./text.ts";
 
 /** localName returns a language's name in the page's language, for use in a sentence. */
@@ -8,6 +9,11 @@ export function localName(tag: string): string {
   } catch {
     return tag;
   }
+}
+
+/** offeredName returns a language's own name, for a sentence that offers it to its speakers. */
+export function offeredName(tag: string): string {
+  return sameLanguage(tag, locale) ? localName(tag) : languageName(tag);
 }
 
 /** bothNames returns a language's name in the page's language, followed by its own name if that differs. */

@@ -117,6 +117,13 @@ export function captionLanguages(view: View | null): string[] {
   return [...new Set([...(view?.captions?.languages ?? []), ...(view?.captions?.translations ?? [])])];
 }
 
+/** uncaptioned returns the names of the speakers whose microphone is open without captions, in a room that relies on their devices. */
+export function uncaptioned({ captions, participants, interpretation, state }: View): string[] {
+  if (!captions?.devices || state !== "live") return [];
+  const open = Object.entries(participants).filter(([user, { live, muted }]) => live && !muted && !Object.hasOwn(interpretation?.interpreters ?? {}, user));
+  return open.filter(([, { captioned }]) => !captioned).map(([, { name }]) => name);
+}
+
 /** pickLanguage returns the match for the first preference that has one. It falls back to the first available language, or "". */
 export function pickLanguage(preferred: readonly string[], available: readonly string[]): string {
   for (const each of preferred) {

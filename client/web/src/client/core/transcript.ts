@@ -20,13 +20,23 @@ export interface Transcript {
   lines: TranscriptLine[];
 }
 
-/** splitMatches splits text at the occurrences of a folded query. The parts with odd indexes are the occurrences. */
+const unspaced = String.raw`[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Thai}]`;
+/** ignoredSpace matches the spaces that some recognizers put around the words of languages that are written without any. */
+const ignoredSpace = new RegExp(String.raw`(${unspaced})\s+|\s+(?=${unspaced})`, "gu");
+
+/** searchKey returns the form in which a transcript's search compares texts. */
+export function searchKey(text: string): string {
+  return fold(text.replaceAll(ignoredSpace, "$1"));
+}
+
+/** splitMatches splits text at the occurrences of a query, which is a result of searchKey. The parts with odd indexes are the occurrences. */
 export function splitMatches(text: string, query: string): string[] {
   if (query === "") return [text];
   let folded = "";
   let offset = 0;
   const offsets: number[] = []; // for each code unit of folded, the offset of its character in text
-  for (const [character] of text.matchAll(/.\p{M}*|\p{M}+/gsu)) {
+  const marked = text.replaceAll(ignoredSpace, (match) => match.replaceAll(/\s/g, "\u200b")); // fold ignores this character
+  for (const [character] of marked.matchAll(/.\p{M}*|\p{M}+/gsu)) {
     folded += fold(character);
     while (offsets.length < folded.length) offsets.push(offset);
     offset += character.length;

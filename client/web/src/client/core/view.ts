@@ -22,6 +22,7 @@ export interface Participant {
   avatar?: string; // the picture's path when the user came on stage, or "" for none; if it is missing, the profile's applies
   silenced?: boolean; // the user cannot unmute until a moderator allows it
   exempt?: boolean; // from the loudness ceiling
+  captioned?: boolean; // the user's device captions their speech
   lookalike?: boolean; // the name resembles that of a host or co-host
 }
 
@@ -177,6 +178,7 @@ export interface View {
     languages: string[];
     recognizer: boolean;
     url: boolean;
+    devices?: string; // the spoken language, while the speakers' devices caption their speech
     translations?: string[];
     recognizerProblem?: string;
     failingTranslations?: string[];

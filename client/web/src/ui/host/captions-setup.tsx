@@ -4,8 +4,9 @@ import { languageName } from "../../client/core/captions.ts";
 import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { explain } from "../../text/explain.ts";
-import { text } from "../../text/text.ts";
+import { locale, text } from "../../text/text.ts";
 import { spoken } from "./details.tsx";
+import { CheckField } from "../shared/check-field.tsx";
 import { Dialog, Footer } from "../shared/dialog.tsx";
 import { useBusy } from "../shared/hooks.ts";
 import { lastingRole } from "../shared/ownership.ts";
@@ -17,6 +18,7 @@ import { TranslationSetup } from "./translation-setup.tsx";
 interface Setup {
   recognizer: boolean;
   recognizerAvailable: boolean;
+  devices?: boolean; // missing at a node of release 0.9.0
   language: string; // of the recognizer, and of lines that name none
   translations?: string[]; // missing at a node of release 0.9.0
   translationAvailable: boolean;
@@ -63,19 +65,32 @@ function Services({ session, view }: { session: Session; view: View }): JSX.Elem
 
 function Recognizer({ view, setup, busy, change }: { view: View; setup: Setup; busy: boolean; change: (patch: Partial<Setup>) => void }): JSX.Element {
   const { recognizer: on = false, recognizerProblem: problem } = view.captions ?? {};
-  if (!setup.recognizerAvailable && !on) return <p class="soft">{text.captions.unavailable}</p>;
+  const devices = view.captions?.devices !== undefined;
+  const serves = setup.recognizerAvailable || on;
+  if (!serves && setup.devices === undefined) return <p class="soft">{text.captions.unavailable}</p>;
   const current = setup.language === "und" ? "" : setup.language;
   return (
     <>
-      <label class="check">
-        <input type="checkbox" role="switch" checked={on} aria-busy={busy} onChange={(event) => change({ recognizer: event.currentTarget.checked })} />
-        <span>
-          {text.captions.automatic}
-          <small class="soft">
-            {text.captions.automaticLead} {text.captions.machineLead}
-          </small>
-        </span>
-      </label>
+      {serves && (
+        <CheckField
+          kind="switch"
+          label={text.captions.automatic}
+          lead={`${text.captions.automaticLead} ${text.captions.machineLead}`}
+          checked={on}
+          aria-busy={busy}
+          change={(recognizer) => change({ recognizer })}
+        />
+      )}
+      {(!serves || devices) && (
+        <CheckField
+          kind="switch"
+          label={text.captions.devices}
+          lead={text.captions.devicesLead}
+          checked={devices}
+          aria-busy={busy}
+          change={(wanted) => change({ devices: wanted, ...(wanted && current === "" && { language: locale }) })}
+        />
+      )}
       <p class="soft" role="status">
         {problem && (problem === "waiting" ? text.captions.waitingForRecognizer : text.captions.recognizerFails)}
       </p>

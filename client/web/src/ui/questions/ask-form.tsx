@@ -9,6 +9,7 @@ import { useDraft } from "../shared/draft.ts";
 import { useApp } from "../shared/hooks.ts";
 import { NameField } from "../shared/name.tsx";
 import { questionsOf, useAction } from "./actions.tsx";
+import { acceptsQuestions } from "./offer.ts";
 
 /** The API's limit, in characters. */
 const questionMax = 280;
@@ -19,7 +20,7 @@ export function AskForm({ session, view }: { session: Session; view: View }): JS
   const [{ words, anonymous, name }, change] = useDraft(`question ${view.id}`, () => ({ words: "", anonymous: false, name: app.lastName }));
   const form = useId();
   const [busy, run] = useAction();
-  if ((view.questions?.policy ?? "off") === "off") return <p class="soft">{text.questions.off}</p>;
+  if (!acceptsQuestions(view)) return <p class="soft">{text.questions.off}</p>;
   const stranger = session.me === undefined || app.unnamed;
   const length = Array.from(words.trim().normalize()).length;
   const long = length > questionMax;

@@ -2,20 +2,22 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { View } from "../../client/core/view.ts";
-import { moderates } from "../../client/core/view.ts";
+import { moderates, place } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { count, text } from "../../text/text.ts";
 import type { Sheet, StatusProps } from "../room/sheets.ts";
 import { Chip } from "../room/status.tsx";
 import { useLater, useStore } from "../shared/hooks.ts";
 import { Question } from "../shared/menu-icons.tsx";
+import { offersQuestions } from "./offer.ts";
 
 const usePanel = () => useLater(true, () => import("./panel.tsx"));
 
-/** QuestionsChip opens the panel while the room accepts questions. */
+/** QuestionsChip opens the panel while the room accepts questions. Until the first question, only users who have asked to speak see it. */
 export function QuestionsChip(props: StatusProps): JSX.Element | null {
   const waiting = useStore(props.session.presence, ({ questions }) => questions);
-  if ((props.view.questions?.policy ?? "off") === "off") return null;
+  const queued = place(props.view, props.session.me) > 0;
+  if ((props.view.questions?.policy ?? "off") === "off" && !(queued && offersQuestions(props.view))) return null;
   if (moderates(props.session.role)) return <HostChip {...props} />;
   const label = waiting > 0 ? `${text.questions.ask} (${count(waiting)})` : text.questions.ask;
   return <Chip kind="questions" icon={<Question />} label={label} onClick={() => props.open({ is: "questions" })} />;

@@ -32,8 +32,9 @@ export function HostTools(props: StatusProps): JSX.Element {
 function Settings({ session, view }: StatusProps): JSX.Element {
   const [, run] = useAction();
   const [chosen, choose] = useState<AudiencePolicy>({}); // shown while it is being saved
-  const { questions = view.questions?.policy ?? "off", participation = "everyone", newGuestMinutes = 10 } = { ...view.policy, ...chosen };
-  const [unfolded] = useState(questions === "off");
+  const usual = view.mode === "qa" ? "manual" : view.policy?.requests === "everyone" ? "" : "off";
+  const { questions = usual, participation = "everyone", newGuestMinutes = 10 } = { ...view.policy, ...chosen };
+  const [unfolded] = useState(questions === "off" || questions === "");
   const save = async (policy: AudiencePolicy) => {
     choose(policy);
     await run(() => session.api.edit({ policy }));
@@ -46,6 +47,7 @@ function Settings({ session, view }: StatusProps): JSX.Element {
         <label class="field">
           <span>{text.questions.policy}</span>
           <select name="questions" value={questions} onChange={(event) => void save({ questions: event.currentTarget.value as QuestionPolicy })}>
+            {questions === "" && <option value="">{text.questions.policyOffered}</option>}
             <option value="off">{text.questions.policyOff}</option>
             <option value="manual">{text.questions.policyManual}</option>
             <option value="automatic">{text.questions.policyAutomatic}</option>

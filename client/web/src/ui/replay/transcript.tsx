@@ -5,7 +5,7 @@ import { directionOf, languageName, pickLanguage } from "../../client/core/capti
 import { Problem } from "../../client/core/problem.ts";
 import type { Recorded } from "../../client/core/recorded.ts";
 import { current, retimed } from "../../client/core/timeline.ts";
-import { fold } from "../../client/core/search.ts";
+import { searchKey } from "../../client/core/transcript.ts";
 import type { Transcript, TranscriptLine } from "../../client/core/transcript.ts";
 import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
@@ -79,7 +79,7 @@ function rowsOf(lines: readonly TranscriptLine[]): Row[] {
   return lines.map((line) => {
     const seconds = Math.round(line.from);
     const parts = [Math.floor(seconds / 3600), Math.floor(seconds / 60) % 60, seconds % 60].slice(seconds < 3600 ? 1 : 0);
-    return { ...line, time: parts.map((n, i) => digits[Math.min(i, 1)]?.format(n)).join(":"), folded: fold(line.text) };
+    return { ...line, time: parts.map((n, i) => digits[Math.min(i, 1)]?.format(n)).join(":"), folded: searchKey(line.text) };
   });
 }
 
@@ -91,7 +91,7 @@ export function TranscriptPanel(props: Props): JSX.Element | null {
   const [editing, setEditing] = useState<Row | null>(null);
   const { transcript, failed, reload } = useTranscript(props, wanted);
   const rows = useMemo(() => rowsOf(retimed(original, recorded, transcript?.lines ?? [])), [transcript, text, recorded !== original && recorded]);
-  const query = fold(search).trim().replace(/\s+/g, " ");
+  const query = searchKey(search).trim().replace(/\s+/g, " ");
   const found = useMemo(() => rows.filter(({ folded }) => folded.includes(query)), [rows, query]);
   const machine = useMemo(() => rows.some((row) => row.machine && !row.edited), [rows]);
   if (failed) {

@@ -1,12 +1,13 @@
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Caption, CaptionState } from "../../client/core/captions.ts";
-import { captionLanguages, languageName, noCaptions, recognized, startsTurn } from "../../client/core/captions.ts";
+import { captionLanguages, languageName, noCaptions, recognized, startsTurn, uncaptioned } from "../../client/core/captions.ts";
 import { sameLanguage } from "../../client/core/language.ts";
 import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/captions.css";
-import { percent, text } from "../../text/text.ts";
+import { offeredName } from "../../text/language-name.ts";
+import { list, percent, text } from "../../text/text.ts";
 import { CheckField } from "../shared/check-field.tsx";
 import { Options } from "../shared/options.tsx";
 import { changeCaptionSettings, captionSettings, readerLanguages, sizes } from "./caption-settings.ts";
@@ -14,6 +15,8 @@ import { Dialog } from "../shared/dialog.tsx";
 import { useApp, useNow, useStore } from "../shared/hooks.ts";
 import { Cross, Sliders } from "../shared/icons.tsx";
 import { Subtitles } from "../shared/menu-icons.tsx";
+import { OwnCaptions } from "./own-captions-entry.tsx";
+import { useReading } from "./use-reading.ts";
 
 /** The history follows new lines while it is scrolled to within this many pixels of its end. */
 const followPx = 24;
@@ -46,12 +49,19 @@ export function CaptionsPanel(props: { session: Session; view: View }): JSX.Elem
 
 function Panel({ session, view }: { session: Session; view: View }): JSX.Element {
   const { language, size, announce } = useStore(captionSettings);
-  const [state, setState] = useState<CaptionState>({ ...noCaptions, status: "connecting" });
+  const [received, setReceived] = useState<CaptionState>({ ...noCaptions, status: "connecting" });
   const [attempt, setAttempt] = useState(0);
   const [configuring, setConfiguring] = useState(false);
-  useEffect(() => session.captions(setState, { languages: [language, ...readerLanguages()] }), [session, language, attempt]);
+  useEffect(() => session.captions(setReceived, { languages: [language, ...readerLanguages()] }), [session, language, attempt]);
+  const offered = captionLanguages(view);
+  const [state, download] = useReading(received, offered, language);
+  const choose = (tag: string) => {
+    if (tag === state.extra) download();
+    changeCaptionSettings({ language: tag });
+  };
+  const missing = uncaptioned(view);
   const translating = state.lines.some((line) => line.original);
-  const awaitsTranslation = view.captions?.translations?.includes(state.language) && state.problem !== "translation";
+  const awaitsTranslation = (state.language === state.extra || view.captions?.translations?.includes(state.language)) && state.problem !== "translation";
   const hide = () => {
     document.querySelector<HTMLElement>(".captions-button")?.focus({ preventScroll: true });
     changeCaptionSettings({ on: false });
@@ -59,7 +69,7 @@ function Panel({ session, view }: { session: Session; view: View }): JSX.Element
   return (
     <section class="captions" aria-label={text.captions.title} style={{ "--size": size }}>
       <div class="captions-head">
-        <LanguageSelect languages={captionLanguages(view)} current={state.language} />
+        <LanguageSelect languages={state.extra ? [...offered, state.extra] : offered} current={state.language} choose={choose} />
         {translating ? <Translated /> : state.lines.at(-1)?.machine && <Machine />}
         <button
           type="button"
@@ -76,6 +86,15 @@ function Panel({ session, view }: { session: Session; view: View }): JSX.Element
         </button>
       </div>
       <History key={state.language} state={state} translating={translating} />
+      {missing.length > 0 && <p class="captions-note">{text.captions.uncaptioned({ names: list(missing) })}</p>}
+      {state.download === "running" && <p class="captions-note">{text.captions.preparingTranslation}</p>}
+      {state.download === "offered" && (
+        <p class="captions-note">
+          <button type="button" class="link" onClick={download}>
+            {text.captions.translateHere({ language: offeredName(state.extra) })}
+          </button>
+        </p>
+      )}
       <div class="captions-status" role="status">
         {state.status === "reconnecting" && text.captions.reconnecting}
         {state.status === "live" && state.problem && text.captions.problems[state.problem]}
@@ -89,16 +108,16 @@ function Panel({ session, view }: { session: Session; view: View }): JSX.Element
         )}
       </div>
       {announce && <Announcer key={state.language} lines={state.lines} awaited={awaitsTranslation ? state.language : ""} />}
-      {configuring && <Settings translating={translating} close={() => setConfiguring(false)} />}
+      {configuring && <Settings session={session} view={view} translating={translating} close={() => setConfiguring(false)} />}
     </section>
   );
 }
 
-function LanguageSelect({ languages, current }: { languages: readonly string[]; current: string }): JSX.Element {
+function LanguageSelect({ languages, current, choose }: { languages: readonly string[]; current: string; choose: (tag: string) => void }): JSX.Element {
   if (languages.length < 2) return <span class="captions-language">{text.captions.title}</span>;
   return (
     <span class="captions-language language">
-      <select aria-label={text.captions.language} value={current} onChange={(event) => changeCaptionSettings({ language: event.currentTarget.value })}>
+      <select aria-label={text.captions.language} value={current} onChange={(event) => choose(event.currentTarget.value)}>
         {languages.map((tag) => (
           <option key={tag} value={tag} lang={tag === "und" ? undefined : tag}>
             {tag === "und" ? text.captions.unspecified : languageName(tag)}
@@ -244,7 +263,7 @@ function Announcer({ lines, awaited }: { lines: readonly Caption[]; awaited: str
   );
 }
 
-function Settings({ translating, close }: { translating: boolean; close: () => void }): JSX.Element {
+function Settings({ session, view, translating, close }: { session: Session; view: View; translating: boolean; close: () => void }): JSX.Element {
   const { size, announce, original } = useStore(captionSettings);
   return (
     <Dialog title={text.captions.settings} close={close}>
@@ -270,6 +289,7 @@ function Settings({ translating, close }: { translating: boolean; close: () => v
         checked={announce}
         change={(on) => changeCaptionSettings({ announce: on })}
       />
+      <OwnCaptions session={session} view={view} part="Switch" />
     </Dialog>
   );
 }

@@ -2,7 +2,10 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { languageName } from "../../client/core/captions.ts";
+import { interprets } from "../../client/core/interpretation.ts";
+import { matchLanguage } from "../../client/core/language.ts";
 import { moderates, onStage } from "../../client/core/view.ts";
+import { offeredName } from "../../text/language-name.ts";
 import { count, list, text } from "../../text/text.ts";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { icon } from "../shared/icons.tsx";
@@ -56,9 +59,13 @@ function RecordingChip({ session, view, open }: StatusProps): JSX.Element | null
   );
 }
 
-function LanguageChip({ session, open }: StatusProps): JSX.Element {
+/** LanguageChip names the audio language. It offers a channel in words if the browser prefers its language to the room's. */
+function LanguageChip({ session, view, open }: StatusProps): JSX.Element {
   const channel = useStore(session.shown, () => session.channel);
-  const label = channel ? languageName(channel) : text.interpretation.original;
+  const channels = view.interpretation?.languages ?? [];
+  const best = navigator.languages.map((tag) => matchLanguage([view.language ?? "", ...channels], tag)).find(Boolean) ?? "";
+  const offer = channels.includes(best) && !interprets(view, session.me) && text.interpretation.offer({ language: offeredName(best) });
+  const label = channel ? languageName(channel) : offer || text.interpretation.original;
   return <Chip kind="audio-language" icon={<Globe />} label={label} detail={text.interpretation.audio} onClick={() => open({ is: "language" })} />;
 }
 

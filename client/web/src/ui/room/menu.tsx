@@ -37,6 +37,7 @@ import { TurnsSheet } from "../host/turns-sheet.tsx";
 import { HostMenu, Moderation, RoomSettings } from "../host/menu.tsx";
 import { MenuItem, MoreOptions } from "../shared/menu-item.tsx";
 import { QuestionSheets } from "../questions/entry.tsx";
+import { acceptsQuestions, offersQuestions } from "../questions/offer.ts";
 import { BotsSheet } from "./bots.tsx";
 import { RecordingSheet } from "./recording.tsx";
 import type { SpeakerSheetProps } from "./speaker-tools.tsx";
@@ -156,7 +157,13 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
     case "play":
       return <SpeakerSheet is={sheet.is} {...props} />;
     case "other-browser":
-      return titled(text.browser.title, <OtherBrowser view={view} listening={sheet.listening === true} />);
+      return titled(
+        text.browser.title,
+        <>
+          <OtherBrowser view={view} listening={sheet.listening === true} />
+          {!sheet.listening && acceptsQuestions(view) && <MenuItem icon={<Question />} label={text.questions.ask} onClick={() => open({ is: "questions" })} />}
+        </>,
+      );
     case "ask":
       return <AskSheet {...props} />;
     case "share":
@@ -195,6 +202,7 @@ function Menu(props: StatusProps): JSX.Element {
     <>
       <div class="stack">
         {asks && item(<Hand />, text.room.askWithNote, { is: "ask" })}
+        {!onStage(session.role) && offersQuestions(view) && item(<Question />, text.questions.ask, { is: "questions" })}
         {joined && session.role === "speaker" && item(<Link />, text.pins.propose, { is: "pin" })}
         {joined && item(<Question />, text.help.title, { is: "cant-hear" })}
         {known && item(<People />, text.people.title, { is: "people" })}

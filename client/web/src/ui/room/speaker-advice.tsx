@@ -4,9 +4,10 @@ import { text } from "../../text/text.ts";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { useLimited } from "./limited.ts";
 import type { NoticeProps } from "./notices.tsx";
+import { OwnCaptions } from "./own-captions-entry.tsx";
 import { useUplinkAdvice } from "./uplink-advice.ts";
 
-/** SpeakerAdvice advises a speaker while their audio is too loud, or arrives badly at their node. */
+/** SpeakerAdvice advises a speaker while their audio is too loud, or arrives badly at their node. It also asks for their captions. */
 export function SpeakerAdvice({ session, view }: NoticeProps): JSX.Element | null {
   const app = useApp();
   const { loud } = useStore(session.presence);
@@ -17,5 +18,10 @@ export function SpeakerAdvice({ session, view }: NoticeProps): JSX.Element | nul
   useEffect(() => {
     if (advice) app.say(advice);
   }, [advice]);
-  return advice ? <p>{advice}</p> : null;
+  return (
+    <>
+      <OwnCaptions session={session} view={view} part="Prompt" />
+      {advice && <p>{advice}</p>}
+    </>
+  );
 }
