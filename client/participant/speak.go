@@ -68,11 +68,25 @@ func Speak(ctx context.Context, o SpeakOptions) (err error) {
 		}
 	}
 	if o.Consent {
-		if err := p.Call(ctx, http.MethodPut, api.RoomPath(p.room, "/recording/agreement"), nil, nil); err != nil {
+		if err := p.consent(ctx); err != nil {
 			return unlessCanceled(ctx, fmt.Errorf("consent to be recorded: %w", err))
 		}
 	}
 	return unlessCanceled(ctx, p.speak(ctx, s))
+}
+
+// consent accepts the terms that the web page would show. They include keeping a published replay, if the mesh and the room allow that.
+func (p *speaker) consent(ctx context.Context) error {
+	var terms struct{ KeepsPublished bool }
+	if err := p.Call(ctx, http.MethodGet, "/v1/door", nil, &terms); err != nil {
+		return err
+	}
+	path := "/recording/agreement"
+	if terms.KeepsPublished && !p.room.Private() {
+		path += "?whilePublished=true"
+		p.log.Info("consenting to be recorded; if the replay is published, it can stay until it is unpublished")
+	}
+	return p.Call(ctx, http.MethodPut, api.RoomPath(p.room, path), nil, nil)
 }
 
 // speak connects, sends the audio, and then mutes the speaker and disconnects.

@@ -131,6 +131,19 @@ func (s *State) NotConsentingToKeep(caller rotunda.UserID) (users []rotunda.User
 	return users
 }
 
+// viewLimitedConsents shows the host and co-hosts whose consent would prevent keeping the replay, while they can still act on it.
+func (s *State) viewLimitedConsents(v *ViewRecording, reader rotunda.UserID) {
+	if s.Phase == Ended || !s.Moderates(reader) {
+		return
+	}
+	owner, _ := s.RecordingOwner()
+	for _, u := range s.NotConsentingToKeep(reader) {
+		if u != owner { // the owner consents by keeping the replay
+			put(&v.Limited, u, s.agreed[u].Name)
+		}
+	}
+}
+
 // ConsentExpired reports whether u was cut out of a kept replay, and the period to which they consented has passed. Their audio is
 // then hidden. Package expiry decides when it is deleted.
 func (s *State) ConsentExpired(u rotunda.UserID, now time.Time, r Retention) bool {

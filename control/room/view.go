@@ -166,6 +166,8 @@ type ViewRecording struct {
 	Ready     bool             `json:"ready,omitempty" doc:"Whether the event recording_ready has occurred." example:"true"`
 	Agreed    []rotunda.UserID `json:"agreed" nullable:"false" doc:"The users who consented to be recorded. No one else is recorded." example:"[\"g_7h2k9m4p\"]"`
 
+	Limited map[rotunda.UserID]string `json:"limited,omitempty" doc:"For the host and co-hosts of an open room: the names of the other speakers whose consent does not cover a kept replay, by user ID."`
+
 	Owner     rotunda.UserID `json:"owner" doc:"The room's show, or else its host when recording first started. Only the owner and the room's back end can edit, publish and delete the recording." example:"g_7h2k9m4p"`
 	OwnerName string         `json:"ownerName,omitempty" doc:"The owner's name at that time." example:"Ada"`
 }
@@ -297,6 +299,7 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 		v.Recording.Suspended, v.Recording.Shared = r.Suspended, r.Edit.Shared
 		v.Recording.Owner, v.Recording.OwnerName = s.RecordingOwner()
 		s.viewReplay(v.Recording)
+		s.viewLimitedConsents(v.Recording, u)
 	}
 	v.Regions, v.Hitless, v.External = append([]rotunda.Region(nil), s.Fence...), s.Hitless, s.External
 	if s.Raided() {

@@ -80,12 +80,20 @@ type (
 	}
 	// ReasonCall names a room, with an optional reason.
 	ReasonCall = api.RoomAnd[*api.ReasonBody]
+	// EndCall names the room to end.
+	EndCall = api.RoomAnd[*EndBody]
+	// EndBody holds the options of an EndCall.
+	EndBody struct {
+		api.ReasonBody
+		Series bool `json:"series,omitempty" example:"true" doc:"Also stops the room's series. If the room has already ended, the current occurrence is ended."`
+	}
 	// EndResult is the state of a room after an operator has ended it.
 	EndResult struct {
 		AlreadyEnded bool           `json:"alreadyEnded"`
 		Pending      bool           `json:"pending"` // the control log does not have the decision yet
 		Room         rotunda.RoomID `json:"room"`
 		State        room.Phase     `json:"state"`
+		Series       string         `json:"series,omitempty"` // SeriesStopped, SeriesContinues, or empty if the room has no series that is running
 	}
 	// TakedownResult names the room whose replay was taken down.
 	TakedownResult struct {
@@ -95,6 +103,12 @@ type (
 		Room   string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's ID."`
 		Ticket string `query:"ticket" doc:"The ticket from listenIn."`
 	}
+)
+
+// The values of EndResult.Series.
+const (
+	SeriesStopped   = "stopped"
+	SeriesContinues = "continues"
 )
 
 // outside ends the description of each route that names a room. These routes are unguarded, because operators may enter private rooms.
@@ -109,8 +123,8 @@ var (
 	})
 	AdminEndRoom = actions.Declare("POST /v1/moderation/rooms/{room}/end", (*routes).endRoom, api.Operation{
 		ID: "endRoomAsOperator", Method: http.MethodPost, Path: "/rooms/{room}/end", Summary: "End any room", Audit: api.AuditChange.As("endRoom"),
-		About: "Also works while the control log is unavailable." + outside,
-		Guard: api.Unguarded, Status: http.StatusNoContent, Errors: unavailable(http.StatusGatewayTimeout),
+		About: "Also works while the control log is unavailable, unless series is set." + outside,
+		Guard: api.Unguarded, Status: http.StatusNoContent, Errors: unavailable(http.StatusConflict, http.StatusGatewayTimeout),
 	})
 	AdminTakeDown = actions.Declare("POST /v1/moderation/rooms/{room}/takedown", (*routes).takeDown, api.Operation{
 		ID: "takeDownReplay", Method: http.MethodPost, Path: "/rooms/{room}/takedown", Summary: "Take a replay down", Audit: api.AuditChange,
@@ -252,13 +266,32 @@ func (a *routes) liveRooms(ctx context.Context, search string) []*liveRoom {
 	return all
 }
 
-func (a *routes) endRoom(ctx context.Context, in *ReasonCall) (EndResult, error) {
+func (a *routes) endRoom(ctx context.Context, in *EndCall) (EndResult, error) {
 	s, err := a.Enter(ctx, rotunda.RoomID(in.Room))
 	if err != nil {
 		return EndResult{}, err
 	}
-	result := EndResult{Room: s.ID, State: room.Ended, AlreadyEnded: s.Phase == room.Ended || a.cfg.Control.EndPending(s.ID)}
-	cmd := api.EndCommand(a.cfg.Presence, s.ID, in.Body.Text())
+	options := cmp.Or(in.Body, &EndBody{})
+	current, err := a.cfg.Control.CurrentOccurrence(ctx, s)
+	if err != nil && options.Series {
+		return EndResult{}, err
+	}
+	var series string
+	if current = cmp.Or(current, s); current.Series.Active() {
+		series = SeriesContinues
+	}
+	if options.Series {
+		s = current
+	}
+	if options.Series && s.Series.Active() { // first, because the end would create the next occurrence
+		_, err = a.cfg.Control.Do(ctx, s.ID, api.OperatorActor(), room.SetRepeat{})
+		if err = a.Audited(ctx, api.CommandEntry("stopRepeat", s.ID, room.SetRepeat{}), err); err != nil {
+			return EndResult{}, err
+		}
+		series = SeriesStopped
+	}
+	result := EndResult{Room: s.ID, State: room.Ended, AlreadyEnded: s.Phase == room.Ended || a.cfg.Control.EndPending(s.ID), Series: series}
+	cmd := api.EndCommand(a.cfg.Presence, s.ID, options.Reason)
 	cmd.Operator = true
 	_, err = a.cfg.Control.Do(ctx, s.ID, api.OperatorActor(), cmd)
 	result.Pending = a.cfg.Control.EndPending(s.ID)

@@ -205,27 +205,36 @@ func newRoomsEnd(t *cli.Terminal) *cobra.Command {
 		Use:   "end ROOM",
 		Short: "End a room",
 		Long: `End a room and disconnect its participants. ROOM is the room's ID or link. An ended room cannot be restarted.
-The command also works while the control log is unavailable.
+A recurring room is followed by its next occurrence, unless you pass --series. Without that flag, the command also works
+while the control log is unavailable.
 
   rotunda rooms end k3v9q7m2x4ab --reason "This room breaks our terms."`,
 		Args: cli.OneArgument,
 	}
 	reason := c.Flags().String("reason", "", "reason, stored in the room's moderation record")
+	series := c.Flags().Bool("series", false, "also stop the room's series; ROOM may be any of its occurrences")
 	c.ValidArgsFunction = cli.CompleteRooms
 	return t.NodeCommand(c, func(ctx context.Context, n cli.Node, args []string) error {
 		id, err := roomArgument(args[0])
 		if err != nil {
 			return err
 		}
-		return n.Show(ctx, operator.AdminEndRoom, operator.ReasonCall{Room: string(id), Body: &api.ReasonBody{Reason: *reason}}, func(r operator.EndResult) error {
+		call := operator.EndCall{Room: string(id), Body: &operator.EndBody{Reason: *reason, Series: *series}}
+		return n.Show(ctx, operator.AdminEndRoom, call, func(r operator.EndResult) error {
 			if r.Pending {
 				fmt.Fprintln(t.Err, "The control log is unavailable. The end is in effect, and is written to the log when it returns.")
 			}
+			done := "ended " + string(r.Room)
 			if r.AlreadyEnded {
-				_, err := fmt.Fprintf(t.Out, "%s has already ended\n", id)
-				return err
+				done = string(r.Room) + " has already ended"
 			}
-			_, err := fmt.Fprintf(t.Out, "ended %s\n", id)
+			switch r.Series {
+			case operator.SeriesStopped:
+				done += " and stopped its series"
+			case operator.SeriesContinues:
+				done += "; its series continues. To stop that too, run: rotunda rooms end --series " + string(r.Room)
+			}
+			_, err := fmt.Fprintln(t.Out, done)
 			return err
 		})
 	})

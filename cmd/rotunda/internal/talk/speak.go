@@ -52,7 +52,8 @@ With --level, speech is made as loud as that of the speakers who use the web pag
 mono. Do not use it for music. Without it, the file keeps its loudness, and the command warns you if the
 room turns it down.
 
-In a recorded room your audio is left out of the recording unless you give --agree.
+In a recorded room your audio is left out of the recording unless you give --agree. That accepts the same
+terms as the web page: a published replay can stay until it is unpublished, if the operator allows that.
 
 Speaking starts at the link's node and moves to the nearest one without a gap, unless --pin is given.
 
@@ -93,7 +94,7 @@ func newSpeak(t *cli.Terminal) *cobra.Command {
 	c.Flags().StringVar(&o.visibility, "visibility", "", "visibility of a new room: public, unlisted or private; a private room's link is its invitation (default: rooms.visibility)")
 	c.Flags().StringSliceVar(&o.regions, "regions", nil, "permanently restrict a new room to these regions, which must include the node's (default: unrestricted)")
 	c.Flags().BoolVar(&o.keep, "keep", false, "keep a new room open after the command exits")
-	c.Flags().BoolVar(&o.agree, "agree", false, "consent to be recorded; the recording's owner may publish the recording")
+	c.Flags().BoolVar(&o.agree, "agree", false, "consent to be recorded; the recording's owner may publish it, and keep it while it is published")
 	c.Flags().BoolVar(&o.pin, "pin", false, pinUsage)
 	c.Flags().DurationVar(&o.retryFor, "retry-for", 0, retryUsage)
 	c.MarkFlagsMutuallyExclusive("file", "tone")

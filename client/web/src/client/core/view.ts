@@ -198,6 +198,7 @@ export interface View {
   recording?: {
     on: boolean; since: string; agreed: string[]; cut?: boolean; access?: "public" | "private"; owner?: string; ownerName?: string;
     shared?: boolean; suspended?: boolean; title?: string; description?: string; cuts?: Array<{ from: string; until: string }>;
+    limited?: Record<string, string>; // the speakers whose consent prevents keeping the replay, with their names
   }; // not there: it was never recorded
 }
 

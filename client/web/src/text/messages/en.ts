@@ -804,6 +804,7 @@ export default {
     publish: "Publish it to keep it longer. Your own voice is then kept longer too.",
     keep: "Keep while published",
     consent: "It cannot stay longer, because these speakers agreed only to this period: {names}",
+    limited: "The replay will expire even if it is published, unless you cut out these speakers, who agreed only to a limited time: {names}",
     full: "Your storage has no room to keep it longer. Unpublish another replay first.",
     storage: "Storage for published replays: {used} of {limit}",
   },

@@ -7,6 +7,7 @@ import { Handoff, isHandingOff } from "../host/handoff.tsx";
 import { Confirmation, ConfirmFooter } from "../shared/footers.tsx";
 import { useBusy, useStore } from "../shared/hooks.ts";
 import { Steps, Stop } from "../shared/icons.tsx";
+import { LimitedConsents } from "./recording.tsx";
 import { stepDown } from "./step-down.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import type { StatusProps } from "./sheets.ts";
@@ -66,6 +67,7 @@ export function EndSheet({ session, view, open }: StatusProps): JSX.Element {
     <Dialog title={text.room.endTitle} close={close}>
       <p>{text.room.endLead}</p>
       {undecided && <p class="soft">{withheld ? text.recording.afterEndPrivate : text.recording.afterEnd}</p>}
+      <LimitedConsents view={view} />
       <button type="button" class="plain" onClick={() => setSending(true)}>
         {text.handoff.send}
       </button>

@@ -52,6 +52,7 @@ export function RecordingSheet({ session, view, close }: Props & { close: () => 
       )}
       {view.recording?.on && <p>{agreed ? says.agreed : speaks ? says.refused : says.lead}</p>}
       <p class="soft">{terms(view, session.me, door).full}</p>
+      <LimitedConsents view={view} />
       {speaks && door?.reportAudio && <p class="soft">{text.report.evidence}</p>}
       {(agreed || speaks) && (
         <Footer>
@@ -71,6 +72,13 @@ export function RecordingSheet({ session, view, close }: Props & { close: () => 
 /** mayBeKept reports whether the terms include that a published replay stays. A private room cannot be published. */
 function mayBeKept(view: View, door: Door | undefined): boolean {
   return door?.keepsPublished === true && !isPrivate(view.id);
+}
+
+/** LimitedConsents warns the host and co-hosts that a speaker's consent will make the replay expire. */
+export function LimitedConsents({ view }: { view: View }): JSX.Element | null {
+  const { door } = useStore(useApp().state);
+  const names = Object.values(view.recording?.limited ?? {}).map((name) => shownName(name));
+  return names.length > 0 && mayBeKept(view, door) ? <p>{text.keeping.limited({ names: list(names) })}</p> : null;
 }
 
 /** Agree consents to the terms that are shown beside it. It first refreshes them, because the node stores its current retention period. */
