@@ -138,7 +138,7 @@ func (s *State) viewLimitedConsents(v *ViewRecording, reader rotunda.UserID) {
 	}
 	owner, _ := s.RecordingOwner()
 	for _, u := range s.NotConsentingToKeep(reader) {
-		if u != owner { // the owner consents by keeping the replay
+		if u != owner && !s.team[u] { // they consent by keeping the replay
 			put(&v.Limited, u, s.agreed[u].Name)
 		}
 	}

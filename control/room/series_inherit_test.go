@@ -57,7 +57,8 @@ func TestEveryFieldIsInheritedOrTagged(t *testing.T) {
 		kept, forgotten int
 		declared        int `series:"-"`
 	}
-	if lost := lostFields("part", reflect.ValueOf(&part{1, 1, 1}).Elem(), reflect.ValueOf(&part{kept: 1}).Elem()); !slices.Equal(lost, []string{"part.forgotten"}) {
+	lost := lostFields("part", reflect.ValueOf(&part{1, 1, 1}).Elem(), reflect.ValueOf(&part{kept: 1}).Elem())
+	if !slices.Equal(lost, []string{"part.forgotten"}) {
 		t.Errorf("the check finds %v, want only the field that is neither inherited nor tagged", lost)
 	}
 }
@@ -78,7 +79,8 @@ func TestOccurrenceInheritsTheOwnersCaptionsAndChannels(t *testing.T) {
 	for _, week := range []string{"2027-01-12T18:00:00Z", "2027-01-19T18:00:00Z"} {
 		st.do(who("ada"), End{})
 		st.advance(week)
-		if c, channels := st.s.Captions, st.s.Interpretation.Languages; !c.Recognizer || c.Language != "en" || c.Languages != nil || !slices.Equal(channels, []string{"es", "de"}) {
+		c, channels := st.s.Captions, st.s.Interpretation.Languages
+		if !c.Recognizer || c.Language != "en" || c.Languages != nil || !slices.Equal(channels, []string{"es", "de"}) {
 			t.Errorf("%s: the captions are %+v and the channels %v, want Ada's", week, c, channels)
 		}
 	}

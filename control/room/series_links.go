@@ -77,7 +77,8 @@ func (c FollowLinks) decide(d *draft) error {
 		}
 		if slices.Contains(next.links(), l.Hash) {
 			next.Excluded = without(c.Banned, func(u rotunda.UserID) bool {
-				return !slices.Contains(entrants[d.Admission.Link], u) && !slices.ContainsFunc(next.links(), func(link string) bool { return d.Entered(u, link) })
+				entered := func(link string) bool { return d.Entered(u, link) }
+				return !slices.Contains(entrants[d.Admission.Link], u) && !slices.ContainsFunc(next.links(), entered)
 			})
 		}
 	}

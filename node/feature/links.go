@@ -21,6 +21,18 @@ type Recordings interface {
 	Timeline(ctx context.Context, s *room.State) (position func(time.Time) time.Duration, length time.Duration, err error)
 }
 
+// PlayCounts gives access to the number of plays of replays.
+type PlayCounts interface {
+	// Plays returns the number of plays of a room's replay, or 0 once that has been deleted. A room that is restricted to regions must be loaded.
+	Plays(ctx context.Context, id rotunda.RoomID) (int64, error)
+}
+
+// FollowerCounter counts the new followers of hosts and shows.
+type FollowerCounter interface {
+	// CountFollower is called when a user has begun to follow. It does not block.
+	CountFollower(owner, follower rotunda.UserID)
+}
+
 // Attachments stores one file with each recording. The file is replicated, uploaded, confined to regions and deleted like the audio.
 type Attachments interface {
 	// PutAttachment stores a version on two nodes or in the bucket. It has no effect until it is committed.

@@ -49,6 +49,7 @@ func (r *server) checkListenable(ctx context.Context) error {
 // StreamOptions selects an HTTP stream of a room.
 type StreamOptions struct {
 	Language string // the interpretation channel; empty: the floor
+	Address  string // of the client
 	Unpadded bool
 	// OutOfTurn says that other listeners have waited longer for the free places.
 	OutOfTurn bool
@@ -127,6 +128,7 @@ func (rs *Rooms) joinStream(ctx context.Context, r *server, o StreamOptions, q a
 	s := r.broadcast(d, o.Unpadded).Player()
 	s.Since = r.audioHorizon(state, live.Reader{Holder: q.Holder})
 	p := newPlayer("", "", s, d)
+	p.address = o.Address
 	if !q.Visitor.Inspecting {
 		p.bearer = bearer{q.Claims.User, q.Claims.Name}
 	}

@@ -25,6 +25,7 @@ type programReceiver interface{ Hear(program bool) }
 type player struct {
 	user     rotunda.UserID // empty for an anonymous listener, who receives the program
 	name     string         // from the token
+	address  string         // of the client; it distinguishes anonymous listeners
 	waits    bool           // see admission
 	bot      bool           // the session is an audio socket, or its token has the claim "bot"; set by join
 	lease    *access.Lease  // set by join

@@ -208,6 +208,9 @@ func (rs *Rooms) Presence(id rotunda.RoomID) (sum presence.Summary) {
 // SetHLSListeners sets this node's share of the listeners who hear HLS segments, and so have no session.
 func (r *Room) SetHLSListeners(n int) { r.audience.SetHLSListeners(n) }
 
+// AddHLSPlayer counts the player at an address among those who have attended the room.
+func (r *Room) AddHLSPlayer(address string) { r.audience.AddHLSPlayer(address) }
+
 // ReactAnonymously counts the same reaction of n listeners.
 func (r *Room) ReactAnonymously(emoji string, n int) { r.audience.AddReactions("", emoji, n) }
 
@@ -220,7 +223,7 @@ func (r *server) Sessions() (s audience.Sessions) {
 	s.Players = make([]audience.Player, len(players))
 	for i, p := range players {
 		holder := presence.Named{User: cmp.Or(p.user, p.bearer.user), Name: cmp.Or(p.name, p.bearer.name)}
-		s.Players[i] = audience.Player{User: p.user, Holder: holder, Bot: p.bot, Connected: p.connected()}
+		s.Players[i] = audience.Player{User: p.user, Holder: holder, Address: p.address, Bot: p.bot, Connected: p.connected()}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

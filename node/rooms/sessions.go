@@ -175,7 +175,7 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 		s.Untimed()
 	}
 	p := newPlayer(q.Claims.User, q.Claims.Name, s, d)
-	p.silentJoin, p.waits = q.Probe, q.Wait
+	p.silentJoin, p.waits, p.address = q.Probe, q.Wait, q.Address
 	var session whip.Session = s
 	if q.Hold {
 		pass := q.Pass // capturing q in the closure would keep the SDP offer in memory

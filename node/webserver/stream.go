@@ -29,7 +29,7 @@ func (s *server) serveStream(w http.ResponseWriter, r *http.Request) {
 		httpstream.SetHeaders(w.Header())
 		return
 	}
-	options := rooms.StreamOptions{Language: language, Unpadded: whip.IsSet(r.URL.Query(), "unpadded")}
+	options := rooms.StreamOptions{Language: language, Address: s.API.ClientAddress(r), Unpadded: whip.IsSet(r.URL.Query(), "unpadded")}
 	stream, base, err := s.awaitStream(r, id, options)
 	switch {
 	case base != "":

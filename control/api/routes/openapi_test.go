@@ -50,6 +50,7 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 		"/v1/hosts/{user}/announcements": "get", "/v1/hosts/{user}/announcements/{service}": "delete put", "/v1/hosts/{user}/announcements/{service}/test": "post",
 		"/v1/following": "get", "/v1/following/hosts/{user}": "delete put", "/v1/following/reminders/{id}": "delete", "/v1/rooms/{room}/reminder": "put",
 		"/v1/push/key": "get", "/v1/push/subscription": "put", "/v1/push/unsubscribe": "post",
+		"/v1/hosts/{user}/statistics": "get", "/v1/hosts/{user}/statistics.csv": "get",
 		"/v1/rooms/{room}/attendance": "get", "/v1/rooms/{room}/attendance.csv": "get",
 		"/v1/rooms/{room}/languages/{lang}": "delete put", "/v1/rooms/{room}/interpreters/{user}": "delete put",
 		"/v1/rooms/{room}/captions": "get post", "/v1/rooms/{room}/captions/settings": "get patch", "/v1/rooms/{room}/captions/url": "delete post",

@@ -83,6 +83,9 @@ func (o *origin) addPlayer(address string, number int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.audience.players.Add(address, number)
+	if served := o.audience.room; served != nil {
+		served.AddHLSPlayer(address)
+	}
 }
 
 // addReport counts a report and its reaction, which may be empty. Reports are anonymous, so they count only while the mesh overflows, and those

@@ -25,6 +25,11 @@ func open(h *feature.Host) (feature.Feature, error) {
 		Network: h.Env.Network, Members: h.Mesh.Cores, Jobs: h.Jobs,
 		Horizon: func() time.Time { return h.Expiry.Horizon().Time },
 		Now:     h.Mesh.Now, Dependencies: h.Dependencies, Metrics: h.Metrics, Logger: h.Logger,
+		Followed: func(host, follower rotunda.UserID) {
+			if counter, ok := feature.Find[feature.FollowerCounter](h.Features); ok {
+				counter.CountFollower(host, follower)
+			}
+		},
 	})
 	return feature.Feature{API: n.extension(), AutoStreams: []rotunda.RoomID{KeyStream, JobStream}, UserData: n.userData, Run: n.Run}, nil
 }

@@ -47,8 +47,9 @@ func (n *Notifier) Follow(ctx context.Context, u, host rotunda.UserID, s *webpus
 	if host = n.pageOf(host); host == u {
 		return Following{}, fmt.Errorf("%w: you cannot follow yourself", room.ErrInvalid)
 	}
-	return n.edit(ctx, u, s, func(r *record) error {
-		if _, follows := r.Hosts[host]; follows {
+	var followed bool
+	f, err := n.edit(ctx, u, s, func(r *record) error {
+		if _, followed = r.Hosts[host]; followed {
 			return nil
 		}
 		if len(r.Hosts) >= HostsMax {
@@ -57,6 +58,10 @@ func (n *Notifier) Follow(ctx context.Context, u, host rotunda.UserID, s *webpus
 		r.Hosts[host] = n.stamp(host)
 		return nil
 	})
+	if err == nil && !followed && n.cfg.Followed != nil {
+		n.cfg.Followed(host, u)
+	}
+	return f, err
 }
 
 // Unfollow reverses Follow.

@@ -69,6 +69,8 @@ type Config struct {
 	Services   []webpush.Service // the allowed push services; if empty, nothing is sent
 	Networks   []netip.Prefix    // private networks that the services may be in
 	StorageMax int64             // limit of the table's size in bytes; 0 means DefaultStorageMax
+	// Followed is called when a user has begun to follow a host. It may be nil.
+	Followed func(host, follower rotunda.UserID)
 	// RegionSecrets is feature.Host.RegionSecrets, or nil. The secrets hide the hosts of rooms that are restricted to regions.
 	RegionSecrets func() [][]byte
 

@@ -95,7 +95,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 			g.Go(func() error { return a.plays.run(ctx) })
 			return g.Wait()
 		},
-		Provides: provided{a, attachments{st}, copies, newPreviews(h, files), losses{st}},
+		Provides: provided{a, attachments{st}, copies, newPreviews(h, files), losses{st}, a.plays},
 	}, nil
 }
 
@@ -106,6 +106,7 @@ type provided struct {
 	drain.Holder
 	webserver.Replays
 	feature.Losses
+	feature.PlayCounts
 }
 
 // attachments implements feature.Attachments.

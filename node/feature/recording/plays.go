@@ -90,8 +90,8 @@ func (p *playCounter) stored(ctx context.Context, id rotunda.RoomID) (row eventl
 	return row, plays, err
 }
 
-// total returns the stored plays and this node's pending ones.
-func (p *playCounter) total(ctx context.Context, id rotunda.RoomID) (int64, error) {
+// Plays returns the stored plays and this node's pending ones.
+func (p *playCounter) Plays(ctx context.Context, id rotunda.RoomID) (int64, error) {
 	_, plays, err := p.stored(ctx, id)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -191,7 +191,7 @@ func (a *routes) registerPlays() {
 		if err != nil {
 			return nil, err
 		}
-		plays, err := a.plays.total(ctx, s.ID)
+		plays, err := a.plays.Plays(ctx, s.ID)
 		return &api.BodyOf[playsBody]{Body: playsBody{plays}}, err
 	})
 }

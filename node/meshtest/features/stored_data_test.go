@@ -22,6 +22,7 @@ import (
 	"rotunda/control/people"
 	"rotunda/node"
 	"rotunda/node/feature/push"
+	"rotunda/node/feature/statistics"
 	"rotunda/node/meshtest"
 )
 
@@ -46,7 +47,7 @@ func stored(m *meshtest.Mesh) map[string][]byte {
 	}
 	streams, err := log.Rooms(ctx, "")
 	noError(t, err)
-	for _, id := range append(streams, people.Chain, budget.Stream, push.KeyStream, directory.ArchiveStream) {
+	for _, id := range append(streams, people.Chain, budget.Stream, push.KeyStream, directory.ArchiveStream, statistics.Stream) {
 		at := eventlog.Position{}
 		segments, err := log.Segments(ctx, id, 0)
 		noError(t, err)

@@ -25,7 +25,8 @@ func TestTotalsAcrossNodes(t *testing.T) {
 			p.Do("POST", "/rooms/"+id+"/reactions", map[string]string{"emoji": "👏"}, nil, http.StatusAccepted)
 		}
 		m.Await("the host's node has the totals", func() bool {
-			return m.Nth(0).Parts().Rooms.Totals(rotunda.RoomID(id)) == room.Totals{Attended: 3, Reacted: 1}
+			got := m.Nth(0).Parts().Rooms.Totals(rotunda.RoomID(id))
+			return got == room.Totals{Attended: 3, Reacted: 1, OnStage: 1, Listened: got.Listened}
 		})
 		ada.Do("POST", "/rooms/"+id+"/end", nil, nil, http.StatusOK)
 		var view room.View

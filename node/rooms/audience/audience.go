@@ -75,6 +75,7 @@ type Sessions struct {
 type Player struct {
 	User      rotunda.UserID // empty for an anonymous listener and for every HTTP stream
 	Holder    presence.Named // the user whose token opened the session, who appears in the list of listeners
+	Address   string         // of the client; may be empty
 	Bot       bool
 	Connected bool
 }
@@ -116,6 +117,7 @@ type Room struct {
 	blasting    []rotunda.SSRC
 	sum         presence.Summary
 	peak        peak
+	listened    listeningTime
 	profiles    uint32                    // changes when a user's avatar or bio changes
 	names       map[rotunda.UserID]string // current names of speakers and queued users, where the log has an older one
 	view        presenceView              // what followers receive; zero until the first aggregate arrives
@@ -148,6 +150,7 @@ func (a *Room) Tick(now time.Time) {
 	}
 	a.reviewRoot(now)
 	a.report(now)
+	a.sumListeningTime(now)
 	a.syncBots(now)
 	a.exchangeTally(now)
 	a.exchangeWaits(now)

@@ -88,7 +88,7 @@ func (a *Room) summarize(now time.Time, s Sessions) (own presence.Summary, atten
 	}
 	connected = slices.DeleteFunc(connected, bot)
 	if state.Phase == room.Live {
-		attending = slices.Concat(connected, s.Speakers)
+		attending = slices.Concat(connected, s.Speakers, a.playersWithoutUser(s.Players, bot))
 	} else { // sessions that wait for the start are not listeners yet
 		connected = slices.DeleteFunc(connected, func(u rotunda.UserID) bool { return !state.CanHear(u) })
 	}

@@ -83,10 +83,21 @@ func (t *tally) merge(b []byte) bool {
 	return true
 }
 
-// Totals returns how many distinct users have attended the room and reacted in it, and how many have waited, as far as this node knows.
+// Totals returns how many distinct users have attended the room and reacted in it, how many have waited, and the listening time, as far as this node knows.
 func (a *Room) Totals() room.Totals {
 	all := a.tally.current()
-	return room.Totals{Attended: all.Attended.Count(), Reacted: all.Reacted.Count(), Waits: a.lines.totals()}
+	totals := room.Totals{Attended: all.Attended.Count(), Reacted: all.Reacted.Count(), Waits: a.lines.totals()}
+	if s := a.state.Load(); s != nil {
+		for u := range s.EverOnStage() {
+			if all.Attended.MayHave(u) {
+				totals.OnStage++
+			}
+		}
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	totals.Listened = max(room.Seconds(a.listened.total/time.Second), room.Seconds(min(a.peak.highest, 1))) // 0 would mean that it was not measured
+	return totals
 }
 
 // FinalTotals is like Totals, but first waits up to finalTallyTimeout for the other nodes' latest tallies.

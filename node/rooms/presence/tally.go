@@ -36,6 +36,12 @@ func (s Sketch) With(u rotunda.UserID) Sketch {
 	return slices.Concat(s[:i], Sketch{h}, s[i:min(len(s), SketchMax-1)])
 }
 
+// MayHave reports whether u can be among the users. It is exact below SketchMax.
+func (s Sketch) MayHave(u rotunda.UserID) bool {
+	i, found := slices.BinarySearch(s, uint32(hash(u)>>32))
+	return found || i == SketchMax
+}
+
 // Union returns the sketch of the users in s or t.
 func (s Sketch) Union(t Sketch) Sketch {
 	all := slices.Concat(s, t)

@@ -21,7 +21,7 @@ var long = []string{
 	// offers.test.ts, control/room, control/auth/oidc and node/feature/recording.
 	"TestPageTurnsOfferWhatWorks", "TestPageRefusesInSentences", "TestReplayAfterAMove", "TestAccountsOnlyOffers",
 	// TestPagePrivateSeries, control/api/routes and node/meshtest.
-	"TestPageSeriesLinks", "TestOneLinkFollowsASeries", "TestAMonthOfAShow",
+	"TestPageSeriesLinks", "TestOneLinkFollowsASeries", "TestAMonthOfAShow", "TestPageSeriesAndStatistics",
 	// text.test.ts and TestPageBudget.
 	"TestPageLanguages",
 	// The web client's unit tests, control/auth/oidc and node/meshtest/access.

@@ -33,6 +33,11 @@ export class PageApi extends Api {
     return credential && credential !== true ? url : this.guarded(this.withKey(url)); // a download token needs no invitation
   }
 
+  /** statisticsFile returns the statistics of a host's or a show's rooms as a CSV file. */
+  async statisticsFile(owner: string): Promise<Blob> {
+    return (await this.ask("GET", `/v1/hosts/${segment(owner)}/statistics.csv`, { signal: AbortSignal.timeout(60_000) })).blob();
+  }
+
   /** track returns the URL of one speaker's track of a recording, given a download token. */
   track(room: string, user: string, token: string): string {
     return this.#options.base() + (`${roomPath(room)}/recording/tracks/${segment(user)}${query({ token })}` satisfies Routes["GET"]);

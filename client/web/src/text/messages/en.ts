@@ -798,6 +798,21 @@ export default {
     lobbyLead: "Your microphone turns off when you leave this screen. You keep hearing the room.",
   },
 
+  statistics: {
+    title: "Statistics",
+    failed: "The statistics could not be loaded.",
+    peak: "Peak",
+    listeners: "Listeners",
+    minutes: "Minutes",
+    plays: "Plays",
+    followers: "New followers",
+    unknown: "Not measured",
+    values: "{measure} in each room, oldest first: {values}",
+    chart: "Shown in the chart",
+    lead: "Listeners include guests and players, but not speakers. From 250 on, their number is an estimate. Nothing is stored about a listener.",
+    download: "Download CSV",
+  },
+
   keeping: {
     plays: "Plays: {number}",
     kept: "It stays for as long as it is published.",

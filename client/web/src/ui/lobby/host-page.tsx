@@ -30,6 +30,7 @@ import { Create } from "../host/create.tsx";
 import { actsFor, useOwnShows } from "../shared/own-shows.ts";
 import { JoinSheet } from "../shows/join.tsx";
 import { ManageSheet } from "../shows/manage.tsx";
+import { StatisticsButton } from "./statistics.tsx";
 
 /** How often a visible page is reloaded, so that a room appears when it starts. */
 const refreshMs = 15_000;
@@ -159,6 +160,7 @@ function Content({ host, name, own, open }: { host: Host; name: string; own: boo
               {host.show ? text.shows.manage : text.hostPage.edit}
             </button>
           )}
+          {own && <StatisticsButton owner={host.user} />}
           <button type="button" class="plain" onClick={() => open("calendar")}>
             <Calendar />
             {text.hostPage.calendar}

@@ -45,7 +45,9 @@ async function invitedRooms(app: App): Promise<View[]> {
 function summariesOf(view: View): Summary[] {
   const { id, state, title, host, participants, recording, startsAt = null, startedAt = null, endedAt = null } = view;
   if (state === "ended" && (!recording || recording.access === "private")) return [];
-  const calendar = { ...(view.series && { series: view.series }), ...(view.repeat && { repeat: view.repeat }), ...(view.origin && { origin: view.origin }) };
+  const { series, origin } = view;
+  const repeat = view.repeat as Summary["repeat"];
+  const calendar = { ...(series && { series }), ...(repeat && { repeat }), ...(origin && { origin }) }; // for the calendar file of the series
   const [hostName, speakers] = [participants[host]?.name ?? "", Object.keys(participants).length];
   return [{ id, state, title, host, hostName, speakers, startsAt, startedAt, endedAt, visibility: "private", recorded: state === "ended", ...calendar }];
 }

@@ -11,6 +11,7 @@ import { useApp, useStore } from "../shared/hooks.ts";
 import { ListStatus, More, type Rooms, useRooms } from "./room-list.tsx";
 import { useInvited } from "./invited.ts";
 import { useOwnShows } from "../shared/own-shows.ts";
+import { StatisticsButton } from "./statistics.tsx";
 
 /** The text of an empty state. */
 interface EmptyText {
@@ -57,7 +58,13 @@ function OwnRooms({ user, empty }: { user: string; empty: EmptyText }): JSX.Elem
   useOwnShows(own.rooms?.some(({ show }) => show)); // their recordings are the user's too
   const invited = useInvited(user).filter(({ id }) => !own.rooms?.some((room) => room.id === id));
   const rooms = { ...own, rooms: own.rooms && [...own.rooms, ...invited], total: own.total + invited.length };
-  return <Agenda rooms={rooms} past={text.lists.past} empty={empty} head={<FollowerCount key={user} min={1} />} />;
+  const head = (
+    <Fragment key={user}>
+      <FollowerCount min={1} />
+      <StatisticsButton owner={user} />
+    </Fragment>
+  );
+  return <Agenda rooms={rooms} past={text.lists.past} empty={empty} head={head} />;
 }
 
 /** Agenda shows one list with a heading for each room state. past is the heading of the ended rooms. */
