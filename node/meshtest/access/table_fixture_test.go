@@ -121,7 +121,7 @@ var accessBodies = map[string]string{
 	"POST ~/handoff": `{"to":"nosuchroom00"}`, "POST ~/handoff-requests": `{"from":"nosuchroom00"}`,
 	"PUT /v1/push/subscription": `{"subscription":{"endpoint":"not a URL","keys":{"p256dh":"","auth":""}}}`, "POST /v1/push/unsubscribe": `{"endpoint":"none"}`,
 	"PUT /v1/hosts/{user}/announcements/{service}": `{"url":"not a URL"}`,
-	"POST ~/captions/device": `{"id":"1","text":"Hello"}`, "PUT ~/captions/device": `{"captioned":false}`,
+	"POST ~/captions/device":                       `{"id":"1","text":"Hello"}`, "PUT ~/captions/device": `{"captioned":false}`,
 	"POST ~/captions": `{"lines":[{"text":"Hello"}]}`, "PATCH ~/captions/settings": `{"language":"en"}`, "PUT ~/interpreters/{user}": `{"language":"es"}`,
 	"POST ~/questions": `{"text":"Why?"}`, "POST ~/questions/{question}/reports": `{"reason":"Spam"}`,
 	"POST ~/polls": `{"text":"Why?","options":["A","B"]}`, "PUT ~/polls/{poll}/vote": `{"option":1}`,

@@ -196,7 +196,7 @@ var translations = map[string]words{
 		"Du kannst hier nicht zuhören. Öffne den Raum, um den Grund zu erfahren.", "Nächster Termin: {}",
 		"Kein Platz ist frei. Du bist Nummer {} in der Warteschlange.", "Die Aufzeichnung konnte nicht geladen werden. Neuer Versuch läuft…",
 		"Gerade ist keine Verbindung möglich. Versuche es erneut.", "Noch nichts geplant", "Maschinelle Übersetzung", "Original anzeigen",
-		"Automatische Untertitel funktionieren gerade nicht.", "Die Übersetzung funktioniert gerade nicht.",
+		"Automatische Untertitel funktionieren gerade nicht.", "Die Übersetzung funktioniert gerade nicht.", "Ohne Untertitel: {}",
 	},
 	"tr": {
 		"Dinle", "Duraklat", "Bağlanıyor…", "Yeniden bağlanıyor…", "Birkaç saniye geriden", "bot", "Her sesi ayrı ayrı alan botlar:",
@@ -208,7 +208,7 @@ var translations = map[string]words{
 		"Oda kilitli olduğundan yeni dinleyiciler katılamaz.", "Burada dinleyemezsiniz. Nedenini öğrenmek için odayı açın.", "Sonraki: {}",
 		"Boş yer yok. {}. sıradasınız.", "Yayın tekrarı yüklenemedi. Yeniden deneniyor…", "Şu anda bağlanılamıyor. Tekrar deneyin.",
 		"Henüz planlanan bir şey yok", "Makine çevirisi", "Özgün metni göster", "Otomatik altyazılar şu anda çalışmıyor.",
-		"Çeviri şu anda çalışmıyor.",
+		"Çeviri şu anda çalışmıyor.", "Altyazısı olmayanlar: {}",
 	},
 	"ru": {
 		"Слушать", "Пауза", "Подключение…", "Переподключение…", "С задержкой в несколько секунд", "бот", "Боты, получающие каждый голос отдельно:",
@@ -220,7 +220,7 @@ var translations = map[string]words{
 		"Вход в комнату закрыт, поэтому новые слушатели не могут войти.", "Здесь слушать нельзя. Откройте комнату, чтобы узнать причину.",
 		"Следующий эфир: {}", "Свободных мест нет. Ваш номер в очереди: {}.", "Не удалось загрузить запись. Пробуем снова…",
 		"Сейчас не удаётся подключиться. Повторите попытку.", "Пока ничего не запланировано", "Машинный перевод", "Показать оригинал",
-		"Автоматические субтитры сейчас не работают.", "Перевод сейчас не работает.",
+		"Автоматические субтитры сейчас не работают.", "Перевод сейчас не работает.", "Без субтитров: {}",
 	},
 	"ja": {
 		"聴く", "一時停止", "接続中…", "再接続中…", "数秒遅れ", "ボット", "それぞれの声を個別に受信するボット：",
@@ -231,7 +231,7 @@ var translations = map[string]words{
 		"このサービスは埋め込みを許可していません。運営者は http.embed の設定で許可できます。",
 		"ルームがロックされているため、新しいリスナーは参加できません。", "ここでは聴けません。理由はルームを開いて確認してください。", "次回：{}",
 		"空きがありません。順番は{}番目です。", "アーカイブを読み込めませんでした。再試行中…", "現在接続できません。もう一度お試しください。",
-		"予定はまだありません", "機械翻訳", "原文を表示", "現在、自動字幕が動作していません。", "現在、翻訳が動作していません。",
+		"予定はまだありません", "機械翻訳", "原文を表示", "現在、自動字幕が動作していません。", "現在、翻訳が動作していません。", "字幕なし：{}",
 	},
 	"zh-Hans": {
 		"收听", "暂停", "正在连接…", "正在重新连接…", "延迟几秒", "机器人", "分别接收每个人声音的机器人：",
@@ -239,7 +239,7 @@ var translations = map[string]words{
 		"联系方式", "音频语言", "原声", "目前没有译员在传译", "当前的问题和投票", "此浏览器无法播放音频。", "回到直播",
 		"此房间不可用。它可能是私密房间，或者链接有误。", "本服务不允许嵌入。运营者可以通过 http.embed 设置来允许。", "房间已锁定，新听众无法加入。",
 		"你无法在这里收听。请打开房间了解原因。", "下一场：{}", "没有空位。你排在第 {} 位。", "无法加载回放。正在重试…", "目前无法连接，请重试。",
-		"暂无安排", "机器翻译", "显示原文", "自动字幕目前无法使用。", "翻译目前无法使用。",
+		"暂无安排", "机器翻译", "显示原文", "自动字幕目前无法使用。", "翻译目前无法使用。", "没有字幕：{}",
 	},
 	"zh-Hant": {
 		"收聽", "暫停", "正在連線…", "正在重新連線…", "延遲幾秒", "機器人", "分別接收每個人聲音的機器人：",
@@ -248,6 +248,7 @@ var translations = map[string]words{
 		"此房間無法使用。它可能是私密房間，或者連結有誤。", "本服務不允許嵌入。營運者可以透過 http.embed 設定來允許。",
 		"房間已鎖定，新聽眾無法加入。", "你無法在這裡收聽。請開啟房間了解原因。", "下一場：{}", "沒有空位。你排在第 {} 位。",
 		"無法載入重播。正在重試…", "目前無法連線，請重試。", "暫無安排", "機器翻譯", "顯示原文", "自動字幕目前無法使用。", "翻譯目前無法使用。",
+		"沒有字幕：{}",
 	},
 }
 

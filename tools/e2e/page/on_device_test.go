@@ -18,7 +18,7 @@ var onDeviceScript string
 
 const (
 	spanishBrowser = `Object.defineProperty(navigator, "languages", {value: ["es-MX", "en"]}); localStorage.setItem("rotunda.language", "en");`
-	joinButton    = `//form[contains(@class, "join")]//button[@type="submit"]`
+	joinButton     = `//form[contains(@class, "join")]//button[@type="submit"]`
 )
 
 // dictates gives the imitated recognizer a result, until it has been delivered to the given number of recognitions.
