@@ -13,7 +13,7 @@ import (
 // functions in this file turn them into one partial line at a time, so that each word is final only once.
 
 const (
-	// overlapMin is how many bytes two posts must share before that cannot be a coincidence.
+	// overlapMin is the shortest overlap, in bytes, that does not count as a coincidence.
 	overlapMin = 16
 	// revisionMax is how many bytes at the end of a post the next one may revise.
 	revisionMax = 32

@@ -40,7 +40,7 @@ type captionRequest struct {
 type captionResponse struct {
 	OK      bool            `json:"ok"` // false: the node is not the home, or not yet
 	Limited bool            `json:"limited,omitempty"`
-	Unheard bool            `json:"unheard,omitempty"` // see errUnheard
+	TooMuch bool            `json:"tooMuch,omitempty"` // see errTooMuchText
 	Entries []caption.Entry `json:"entries,omitempty"`
 	URLSeq  uint64          `json:"urlSeq,omitempty"`
 	More    bool            `json:"more,omitempty"` // with Entries: later ones did not fit
@@ -53,7 +53,7 @@ func (sv *service) post(ctx context.Context, id rotunda.RoomID, posts []caption.
 	return sv.submit(ctx, id, captionRequest{Posts: posts})
 }
 
-// submit is like post, for a request that may name the origin of its lines. Its error may also be errUnheard.
+// submit is like post, for a request that may name the origin of its lines. Its error may also be errTooMuchText.
 func (sv *service) submit(ctx context.Context, id rotunda.RoomID, q captionRequest) error {
 	sv.host.Rooms.KeepLoaded(id) // keeps the room loaded between posts
 	c, release, err := sv.hold(ctx, id)
@@ -73,8 +73,8 @@ func (sv *service) submit(ctx context.Context, id rotunda.RoomID, q captionReque
 		return err
 	case response.Limited:
 		return caption.ErrRate
-	case response.Unheard:
-		return errUnheard
+	case response.TooMuch:
+		return errTooMuchText
 	}
 	result = "accepted"
 	return nil
@@ -220,7 +220,7 @@ func (c *roomCaptions) serve(q captionRequest) captionResponse {
 		response.URLSeq = c.history.LastURLSeq(q.URL.KeyHash)
 	case q.Device && c.history.Redundant(q.Posts[0], c.room.Time(time.Now())):
 	case q.Device && !c.spend(q.Posts[0]):
-		response.Unheard = true
+		response.TooMuch = true
 	case !c.accepted.AllowN(time.Now(), len(q.Posts)):
 		response.Limited = true
 	default:

@@ -25,8 +25,8 @@ type (
 	}
 )
 
-// errUnheard refuses a line from a speaker's device that has more text than the speaker can have said in the room.
-var errUnheard = fmt.Errorf("the room has not heard enough of the speaker for this text: %w", room.ErrConflict)
+// errTooMuchText refuses a line from a speaker's device that has more text than the speaker can have said in the room.
+var errTooMuchText = fmt.Errorf("the room has not heard enough of the speaker for this text: %w", room.ErrConflict)
 
 // errOlderNode refuses the setting while an older node is running, because that node would accept any text from a speaker's device.
 var errOlderNode = fmt.Errorf("captions from the speakers' devices require every core node to be upgraded: %w", room.ErrConflict)

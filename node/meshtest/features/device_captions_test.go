@@ -108,7 +108,9 @@ func TestFirstQuestionOpensQuestions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := meshtest.StartNodes(t, 1, questions.Feature())
 		ada, bob := m.Nth(0).Guest("Ada"), m.Nth(0).Guest("Bob")
-		for policy, want := range map[string]int{`{}`: http.StatusCreated, `{"questions":"off"}`: http.StatusForbidden, `{"requests":"closed"}`: http.StatusForbidden} {
+		for policy, want := range map[string]int{
+			`{}`: http.StatusCreated, `{"questions":"off"}`: http.StatusForbidden, `{"requests":"closed"}`: http.StatusForbidden,
+		} {
 			id := ada.CreateRoomWith(`{"title":"Tides","policy":` + policy + `}`)
 			path := "/v1/rooms/" + string(id) + "/questions"
 			bob.Expect(want, "POST", path, `{"text":"Why two tides?"}`)
