@@ -1,6 +1,6 @@
 // The audio language list of the embedded player (see embed.ts).
 import { languageName } from "./client/core/captions.ts";
-import { matchChannel } from "./client/core/interpretation.ts";
+import { matchLanguage } from "./client/core/language.ts";
 import type { Recorded } from "./client/core/recorded.ts";
 import type { RoomApi } from "./client/core/room-api.ts";
 import { carriedOver } from "./client/core/timeline.ts";
@@ -29,7 +29,7 @@ export class EmbedLanguage {
     this.#listed = languages.join();
     if (select.value && languages.length > 0 && !languages.includes(select.value)) this.wanted = "";
     select.replaceChildren(select.options[0]!, ...languages.map((tag) => Object.assign(new Option(languageName(tag), tag), { lang: tag })));
-    select.value = matchChannel(languages, this.wanted);
+    select.value = matchLanguage(languages, this.wanted);
     select.hidden = languages.length === 0;
   }
 

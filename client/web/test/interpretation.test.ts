@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { interpretersOf, onAir } from "../src/client/core/channels.ts";
 import { Ducking } from "../src/client/core/ducking.ts";
-import { assignment, interprets, matchChannel } from "../src/client/core/interpretation.ts";
+import { assignment, interprets } from "../src/client/core/interpretation.ts";
+import { matchLanguage } from "../src/client/core/language.ts";
 import type { Json } from "../src/client/core/merge-patch.ts";
 import { newsOf } from "../src/client/core/news.ts";
 import { PageApi } from "../src/client/core/page-api.ts";
@@ -24,7 +25,7 @@ const patched = (patch: Json) => follow(view, { seq: 2, type: "", patch });
 test("a language matches exactly, then by its base, then by a variant", () => {
   const wanted = ["PT_br", "pt-AO", "zh", "f", "de", ""];
   assert.deepEqual(
-    wanted.map((tag) => matchChannel(["pt-BR", "pt", "zh-Hant", "fr"], tag)),
+    wanted.map((tag) => matchLanguage(["pt-BR", "pt", "zh-Hant", "fr"], tag)),
     ["pt-BR", "pt", "zh-Hant", "", "", ""],
   );
 });

@@ -3,7 +3,7 @@ import type { Edge } from "../core/api.ts";
 import { grantOf, isGuest, roomPath, timeoutMs } from "../core/api.ts";
 import type { Routes } from "../core/calls.ts";
 import { query, segment } from "../core/calls.ts";
-import { matchChannel } from "../core/interpretation.ts";
+import { matchLanguage } from "../core/language.ts";
 import { crowded } from "../core/line.ts";
 import type { Poll, QuestionState } from "../core/questions.ts";
 import type { Schema } from "../core/schema.ts";
@@ -138,7 +138,7 @@ export class Overflow {
   #needsNode(view: View): boolean {
     const { me = "", shown } = this.#session;
     const attends = !!view.attendance && me !== "" && !isGuest(me);
-    const interpreted = matchChannel(view.interpretation?.languages, shown.value.language) !== "";
+    const interpreted = matchLanguage(view.interpretation?.languages, shown.value.language) !== "";
     return attends || interpreted || me in view.participants || grantOf(this.#options.auth.identity()?.token, view.id);
   }
 

@@ -1,5 +1,6 @@
 import type { CaptionOptions, CaptionState } from "../core/captions.ts";
-import { interprets, matchChannel } from "../core/interpretation.ts";
+import { interprets } from "../core/interpretation.ts";
+import { matchLanguage } from "../core/language.ts";
 import type { Line, Phase } from "../core/line.ts";
 import { phaseOf } from "../core/line.ts";
 import { newsOf } from "../core/news.ts";
@@ -142,7 +143,7 @@ export class Session implements SessionContext {
   /** channel is the room's interpretation language that matches the user's choice, or "" for the original. */
   get channel(): string {
     const { view, language } = this.shown.value;
-    return matchChannel(view?.interpretation?.languages, language);
+    return matchLanguage(view?.interpretation?.languages, language);
   }
 
   /** pushToTalk reports whether push-to-talk applies. It never applies to an interpreter. */

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { matchChannel } from "../../client/core/interpretation.ts";
+import { matchLanguage } from "../../client/core/language.ts";
 import { Problem } from "../../client/core/problem.ts";
 import type { Recorded } from "../../client/core/recorded.ts";
 import type { Session } from "../../client/room/session.ts";
@@ -36,7 +36,7 @@ export function useIndex(session: Session, revision: string, requested?: Promise
       let language = "";
       try {
         const original = (load === 1 && (await requested)) || (await session.api.recorded());
-        language = matchChannel(original.languages, session.shown.value.language);
+        language = matchLanguage(original.languages, session.shown.value.language);
         const recorded = language ? await session.api.recorded(language) : original;
         if (load === loads.current)
           setIndex({ recorded, original, language, failure: null, edition: Date.parse(recorded.began) + (recorded.size ?? 0) + load });

@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { matchChannel } from "../../client/core/interpretation.ts";
+import { matchLanguage } from "../../client/core/language.ts";
 import { linkOf } from "../../client/core/place.ts";
 import { lacksPassage, momentOf, passageOf, type Recorded } from "../../client/core/recorded.ts";
 import { hasChapters, placed, trimMin } from "../../client/core/timeline.ts";
@@ -324,7 +324,7 @@ function Polls(props: { session: Session; view: View; recorded: Recorded; playba
 
 /** ReplayLanguage offers the recorded interpretation channels. The previous language plays until the chosen one has loaded. */
 function ReplayLanguage({ session, languages, playing }: { session: Session; languages: readonly string[]; playing: string }): JSX.Element | null {
-  const chosen = matchChannel(languages, useStore(session.shown).language);
+  const chosen = matchLanguage(languages, useStore(session.shown).language);
   if (languages.length === 0) return null;
   return (
     <div>
