@@ -439,6 +439,8 @@ export interface View {
     startedAt?: string | null;
     endedAt?: string | null;
     host: string;
+    show?: string;
+    showName?: string;
     standIn?: {
         for: string;
         role: "speaker" | "cohost";
@@ -520,10 +522,15 @@ export interface View {
         name: string;
         separateVoices: boolean;
     }>;
+    /** Set if the room has captions or is set up to receive them. */
     captions?: {
         languages: string[];
         recognizer: boolean;
         url: boolean;
+        devices?: string;
+        translations?: string[];
+        recognizerProblem?: string;
+        failingTranslations?: string[];
     };
     interpretation?: {
         languages: string[];
@@ -574,6 +581,7 @@ export interface View {
             from: string;
             until: string;
         }>;
+        limited?: Record<string, string>;
     };
 }
 /** A change as the feed sends it. */
@@ -734,10 +742,12 @@ export interface Diagnosis {
 export interface CaptionState {
     /** The status is "idle" while there is no stream to read, for example before the room's first line and after its end. */
     status: "idle" | "connecting" | "live" | "reconnecting" | "failed";
-    /** The language of the lines, or "" if the room has no captions yet. */
+    /** The selected language, or "" if the room has no captions yet. A line that has no translation is in its own language. */
     language: string;
     /** The most recent lines, oldest first. */
     lines: readonly Caption[];
+    /** Set while the mesh's recognizer produces no lines, or while its translation into the selected language fails. */
+    problem?: "recognizer" | "translation";
 }
 /** CaptionOptions selects the captions to read. */
 export interface CaptionOptions {
@@ -816,6 +826,7 @@ export interface Participant {
     avatar?: string;
     silenced?: boolean;
     exempt?: boolean;
+    captioned?: boolean;
     lookalike?: boolean;
 }
 /** Somebody who asks to speak. */
@@ -966,6 +977,8 @@ export interface Caption {
     start: string;
     /** When the speech ended, in RFC 3339 format. */
     end: string;
+    /** Set if the line is a machine translation, which has replaced this original. Label such lines. */
+    original?: Pick<Caption, "lang" | "dir" | "text" | "machine">;
 }
 /** What a room is made of, or changed to. */
 export interface RoomDetails {
@@ -978,6 +991,7 @@ export interface RoomDetails {
     language?: string;
     startsAt?: string;
     repeat?: Pick<Repeat, "rule" | "timeZone">;
+    show?: string;
     askers?: string[];
     policy?: {
         requests?: Asking;
@@ -1000,6 +1014,8 @@ export interface Recorded {
     chapters: Chapter[];
     /** All chapters, including those outside the trim. Only the owner receives them. */
     allChapters?: ChapterName[];
+    /** The show notes, in Markdown. */
+    notes?: string;
     pauses: Span[];
     /**
      * The silences and cuts that were removed, in file order. Each entry means that `length` seconds were removed at position

@@ -1,1 +1,0 @@
-import"./chunk-G3L2ILTE.js";

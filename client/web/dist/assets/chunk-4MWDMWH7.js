@@ -1,0 +1,1 @@
+function s({policy:e,mode:o,state:t,raid:n}){return!e?.questions&&o!=="qa"&&e?.requests==="everyone"&&t==="live"&&!n}function i(e){return(e.questions?.policy??"off")!=="off"||s(e)}export{s as a,i as b};

@@ -1,0 +1,1 @@
+var{sheet:n}=document.getElementById("styles");n.insertRule("@media all{.consent{display:grid;gap:8px}.consent strong{font-size:1rem}.consent small{display:block;font-size:inherit}.consent .link{min-block-size:24px;padding:0}.consent .actions{flex-wrap:nowrap;gap:8px}.consent .plain{flex:1 1 auto;padding:4px 8px}.consent p{max-block-size:24dvh;overflow:auto}}",n.cssRules.length);

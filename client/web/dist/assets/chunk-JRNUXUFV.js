@@ -1,1 +1,0 @@
-import{J as n,Ra as o,Sa as e,Ua as s,Va as i,bb as p}from"./chunk-G3L2ILTE.js";var f=72*36e5;function y({startsAt:a}){let t=i(),{user:l,expires:r,room:m}=n(s(t.state).identity?.token??""),u=Math.max(t.clock.now,Date.parse(a??"")||0);return!l.startsWith(o)||m!==""||r*1e3>u+f?null:p("p",{role:"status",children:e(r)})}export{y as a};

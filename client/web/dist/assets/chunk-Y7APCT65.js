@@ -1,0 +1,1 @@
+var l=()=>/[?&]live\b/.test(location.search);function a(){return navigator.mediaSession?.playbackState==="playing"||[...document.querySelectorAll("audio")].some(e=>!e.paused)||document.querySelector("dialog[open]")!==null}export{l as a,a as b};

@@ -1,1 +1,0 @@
-import{f as n}from"./chunk-NYROR5QY.js";import{Ga as o}from"./chunk-G3L2ILTE.js";function a(e){try{return new Intl.DisplayNames([o],{type:"language"}).of(e)??e}catch{return e}}function u(e){let r=a(e).replace(/^./u,t=>t.toLocaleUpperCase(o));return r===n(e)?r:`${r} · ⁨${n(e)}⁩`}export{a,u as b};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-U2U7RG4H.js";import"./chunk-2WAJBH3Y.js";import"./chunk-OJYKMASD.js";import"./chunk-H4HIF7UY.js";import"./chunk-OBDSUZD6.js";import"./chunk-EIWGPNU5.js";import"./chunk-4F3ZEK6E.js";import"./chunk-YJOWGKRZ.js";import"./chunk-KOHEKQME.js";import"./chunk-2IOJJHZP.js";import"./chunk-G3L2ILTE.js";export{a as ProfileSheet};

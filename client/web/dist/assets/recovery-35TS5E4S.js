@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d,p as e}from"./chunk-2WAJBH3Y.js";import"./chunk-H4HIF7UY.js";import"./chunk-2IOJJHZP.js";import"./chunk-G3L2ILTE.js";export{c as RecoveryOffer,d as RecoverySheet,e as ReplacedLink,b as hasSavedLink,a as markUnsaved};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-EIWGPNU5.js";import"./chunk-4F3ZEK6E.js";import"./chunk-YJOWGKRZ.js";import"./chunk-KOHEKQME.js";import"./chunk-2IOJJHZP.js";import"./chunk-G3L2ILTE.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-PXELTVET.js";import"./chunk-OBDSUZD6.js";import"./chunk-2IOJJHZP.js";import"./chunk-G3L2ILTE.js";export{b as Withdraw,c as WithdrawAfter,d as WithdrawalPage,a as useCopyWithdrawal};
