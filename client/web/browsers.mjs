@@ -16,8 +16,8 @@ const optional = new Set(
     "AudioData MediaStreamTrackGenerator", // client/graph/noise-filter.ts
     "getDisplayMedia mozHasAudio", // client/graph/sources.ts
     "disableRemotePlayback", // client/media/frame-sink.ts
-    "SpeechRecognition SpeechRecognitionResultList processLocally available install", // client/media/speech.ts
-    "Translator availability", // client/room/device-translation.ts
+    "SpeechRecognition install", // client/media/speech.ts
+    "Translator", // client/room/device-translation.ts
     "DecompressionStream", // client/media/segment-sink.ts
     "Segmenter audioSession contentHint setMicrophoneActive setSinkId sinkId share wakeLock",
     // Styles that only refine a layout, or that the build adds a prefix to
