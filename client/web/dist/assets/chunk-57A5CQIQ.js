@@ -1,1 +1,0 @@
-import{gb as n}from"./chunk-FYMXTFCM.js";function r({values:t,label:o}){return t.map(e=>n("option",{value:e,children:o(e)},e))}export{r as a};

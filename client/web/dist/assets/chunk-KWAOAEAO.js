@@ -1,1 +1,0 @@
-import{Ha as t,Ia as n,Ja as o,_a as l,gb as e}from"./chunk-FYMXTFCM.js";function i(){let p=l();return e("label",{class:"language",children:[e("span",{class:"hidden",children:n.language}),e("select",{value:o,onChange:a=>{p.speak(a.currentTarget.value)},children:Object.entries(t).map(([a,g])=>e("option",{value:a,lang:a,children:g},a))})]})}export{i as a};

@@ -1,1 +1,0 @@
-import{d as a}from"./chunk-RIE6MFEW.js";import"./chunk-F3XXAODZ.js";import"./chunk-Q7RZJ2PE.js";import"./chunk-YJOWGKRZ.js";import"./chunk-BID5XSYB.js";import"./chunk-UP76GFTI.js";import"./chunk-H4HIF7UY.js";import"./chunk-P7YVE7EJ.js";import"./chunk-6M7MLTMQ.js";import"./chunk-SO5I2ZBO.js";import"./chunk-FYMXTFCM.js";export{a as ProfileSheet};

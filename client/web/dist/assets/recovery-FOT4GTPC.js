@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d,p as e}from"./chunk-BID5XSYB.js";import"./chunk-H4HIF7UY.js";import"./chunk-6M7MLTMQ.js";import"./chunk-FYMXTFCM.js";export{c as RecoveryOffer,d as RecoverySheet,e as ReplacedLink,b as hasSavedLink,a as markUnsaved};

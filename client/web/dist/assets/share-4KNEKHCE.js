@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-F3XXAODZ.js";import"./chunk-Q7RZJ2PE.js";import"./chunk-YJOWGKRZ.js";import"./chunk-P7YVE7EJ.js";import"./chunk-6M7MLTMQ.js";import"./chunk-FYMXTFCM.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};

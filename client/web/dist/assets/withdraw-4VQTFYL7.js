@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-HYGXHOEL.js";import"./chunk-6M7MLTMQ.js";import"./chunk-SO5I2ZBO.js";import"./chunk-FYMXTFCM.js";export{b as Withdraw,c as WithdrawAfter,d as WithdrawalPage,a as useCopyWithdrawal};
