@@ -1,5 +1,7 @@
 package rotunda
 
+import "slices"
+
 // Capability describes what a node's version can do. Each value includes all lower ones. Nodes announce their value.
 //
 // The values are on the wire, so they must never change. Raise CapabilityCurrent when a node starts to write or send something that
@@ -25,7 +27,14 @@ const (
 	CapabilityShows Capability = 17
 	// CapabilityFeedRedirect nodes know people.Profile.PodcastRedirect. An older node would drop it when it edits the profile.
 	CapabilityFeedRedirect Capability = 17
+	// CapabilityExtendConsent nodes keep the time of a consent that is extended. An older node would hide the audio from before the extension.
+	CapabilityExtendConsent Capability = 17
 )
+
+// LackedBy reports whether a live member has less than c.
+func (c Capability) LackedBy(members []Member) bool {
+	return slices.ContainsFunc(members, func(m Member) bool { return m.State.Up() && m.Capability < c })
+}
 
 // ReleaseMin is the oldest release from which a rolling upgrade is supported.
 const ReleaseMin = "0.9.0"

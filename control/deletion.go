@@ -3,7 +3,6 @@ package control
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"rotunda"
@@ -79,9 +78,7 @@ func (c *Control) applyDeletions(ctx context.Context, s *room.State) error {
 
 // someNodeLacks reports whether a live node has less than the given capability.
 func (c *Control) someNodeLacks(needed rotunda.Capability) bool {
-	return c.cfg.Neighbours != nil && slices.ContainsFunc(c.cfg.Neighbours.Members(), func(m rotunda.Member) bool {
-		return m.State.Up() && m.Capability < needed
-	})
+	return c.cfg.Neighbours != nil && needed.LackedBy(c.cfg.Neighbours.Members())
 }
 
 // currentForReader returns a room's state after its pending deletions. The reader of a live room never waits for them, and a failure does not

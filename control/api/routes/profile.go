@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	"rotunda"
@@ -183,7 +182,7 @@ func (b profileBody) apply(p *people.Profile) {
 }
 
 func (a *routes) patchProfile(ctx context.Context, in *api.BodyOf[profileBody]) (*api.BodyOf[meBody], error) {
-	if to := in.Body.PodcastRedirect; to != nil && *to != "" && a.meshLacks(rotunda.CapabilityFeedRedirect) {
+	if to := in.Body.PodcastRedirect; to != nil && *to != "" && rotunda.CapabilityFeedRedirect.LackedBy(a.cfg.Mesh.Members()) {
 		return nil, errNoRedirects
 	}
 	me, err := a.editProfile(ctx, in.Body.apply)
@@ -191,11 +190,6 @@ func (a *routes) patchProfile(ctx context.Context, in *api.BodyOf[profileBody]) 
 		a.renameHost(ctx, me.Body.User, me.Body.Name)
 	}
 	return me, err
-}
-
-// meshLacks reports whether a live node lacks a capability.
-func (a *routes) meshLacks(c rotunda.Capability) bool {
-	return slices.ContainsFunc(a.cfg.Mesh.Members(), func(m rotunda.Member) bool { return m.State.Up() && m.Capability < c })
 }
 
 // renameHost gives a user's scheduled rooms their new name. A failure is only logged, because a room also gets the name when its host starts it.

@@ -140,7 +140,7 @@ func (a *routes) createShow(ctx context.Context, in *api.BodyOf[profileBody]) (*
 		return nil, errCreator
 	case strings.TrimSpace(p.Name) == "":
 		return nil, errShowName
-	case a.meshLacks(rotunda.CapabilityShows):
+	case rotunda.CapabilityShows.LackedBy(a.cfg.Mesh.Members()):
 		return nil, errNoShows
 	}
 	show, err := a.cfg.People.CreateShow(ctx, c.User, c.Name, p)

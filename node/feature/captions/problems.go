@@ -23,7 +23,7 @@ func (c *roomCaptions) reportProblems(ctx context.Context) {
 	for wait.Tick(ctx, problemCheckEvery) {
 		s := c.snapshot.Load().state
 		problems := c.problems(s)
-		if problems.Equal(s.Captions.Problems) || !allCoresHave(c.host.Mesh.Cores(), rotunda.CapabilityTranslation) {
+		if problems.Equal(s.Captions.Problems) || rotunda.CapabilityTranslation.LackedBy(c.host.Mesh.Cores()) {
 			continue
 		}
 		if _, err := c.host.Control.Do(ctx, s.ID, room.Actor{System: true}, room.ReportCaptionProblems{Problems: problems}); err != nil {
@@ -47,8 +47,4 @@ func (c *roomCaptions) problems(s *room.State) (p room.CaptionProblems) {
 	}
 	slices.Sort(p.Translations)
 	return p
-}
-
-func allCoresHave(cores []rotunda.Member, capability rotunda.Capability) bool {
-	return !slices.ContainsFunc(cores, func(m rotunda.Member) bool { return m.State.Up() && m.Capability < capability })
 }

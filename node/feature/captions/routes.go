@@ -163,7 +163,7 @@ func (a *routes) captionSettings(s *room.State) *captionSettingsAnswer {
 // translationAvailable reports whether a host may turn translation on. It assumes that the room's home has this node's configuration.
 func (a *routes) translationAvailable(s *room.State) bool {
 	host := a.service.host
-	return host.Config.Translation.Serves(s.Fence) && allCoresHave(host.Mesh.Cores(), rotunda.CapabilityTranslation)
+	return host.Config.Translation.Serves(s.Fence) && !rotunda.CapabilityTranslation.LackedBy(host.Mesh.Cores())
 }
 
 func (a *routes) setCaptionSettings(ctx context.Context, in *api.RoomAnd[captionSettingsEdit]) (*captionSettingsAnswer, error) {
@@ -177,7 +177,7 @@ func (a *routes) setCaptionSettings(ctx context.Context, in *api.RoomAnd[caption
 	if tags := in.Body.Translations; tags != nil && len(*tags) > len(s.Captions.Translations) && !a.translationAvailable(s) {
 		return nil, errNoTranslation
 	}
-	if on := in.Body.Devices; on != nil && *on && !allCoresHave(a.service.host.Mesh.Cores(), rotunda.CapabilityDeviceCaptions) {
+	if on := in.Body.Devices; on != nil && *on && rotunda.CapabilityDeviceCaptions.LackedBy(a.service.host.Mesh.Cores()) {
 		return nil, errOlderNode
 	}
 	change := room.SetCaptions{Recognizer: in.Body.Recognizer, Devices: in.Body.Devices, Language: in.Body.Language, Translations: in.Body.Translations}
