@@ -90,7 +90,8 @@ const ReasonStorage = "storage"
 
 // GiveConsent gives the actor's consent to be recorded whenever the room is recorded.
 type GiveConsent struct {
-	WhilePublished bool // the user was shown the text of ConsentToKeep; an existing consent is not extended
+	WhilePublished bool // the user was shown the text of ConsentToKeep
+	Extend         bool // WhilePublished also applies to an existing consent
 }
 
 // WithdrawConsent withdraws consent, including for audio that was already recorded. It is also allowed after the room has ended.
@@ -203,7 +204,7 @@ func (c GiveConsent) decide(d *draft) error {
 		version = ConsentToKeep
 	}
 	switch {
-	case d.agreed[u].TextVersion >= ConsentTextVersion:
+	case d.agreed[u].TextVersion >= version, d.agreed[u].TextVersion >= ConsentTextVersion && !c.Extend:
 		return nil
 	case len(d.agreed) >= voicesMax && !d.HasConsented(u):
 		return fmt.Errorf("%d users have already consented: %w", voicesMax, ErrFull)
@@ -311,7 +312,13 @@ type EventRecordAgreed struct {
 }
 
 func (e EventRecordAgreed) apply(s *State, h Header) {
-	put(&s.agreed, e.User, Consent{TextVersion: e.Count, At: h.At, Name: e.Name, Keep: e.Keep})
+	consent, existed := s.agreed[e.User]
+	extended := existed && consent.TextVersion == ConsentTextVersion && e.Count == ConsentToKeep
+	if !extended { // an extension still covers the audio since the first consent
+		consent = Consent{At: h.At, Name: e.Name, Keep: e.Keep}
+	}
+	consent.TextVersion = e.Count
+	put(&s.agreed, e.User, consent)
 }
 
 // EventRecordRefused withdraws a user's consent.

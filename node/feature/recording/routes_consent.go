@@ -21,7 +21,8 @@ func (a *routes) registerConsent() {
 			"The recording's owner may publish it.",
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, func(in *consentCall) (string, room.Command) {
-		return in.Room, room.GiveConsent{WhilePublished: in.WhilePublished}
+		extend := !rotunda.CapabilityExtendConsent.LackedBy(a.cfg.Mesh.Members())
+		return in.Room, room.GiveConsent{WhilePublished: in.WhilePublished, Extend: extend}
 	})
 	api.Register(a, api.Operation{
 		ID: "getAgreement", Method: http.MethodGet, Path: path, Tag: tag, Summary: "Get the caller's consent",
