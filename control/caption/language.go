@@ -39,6 +39,13 @@ func ParseLanguage(tag string) (string, error) {
 	return strings.Join(parts, "-"), nil
 }
 
+// KnownLanguage reports whether a tag starts with a registered language, unlike "jp" or "und".
+func KnownLanguage(tag string) bool {
+	first, _, _ := strings.Cut(tag, "-")
+	_, err := language.ParseBase(first)
+	return err == nil && first != Undetermined
+}
+
 // BaseAndScript returns a tag's canonical language and its stated or likely script, such as "zh" and "Hant" for zh-TW.
 func BaseAndScript(tag string) (base, script string) {
 	parsed, err := language.Parse(tag)

@@ -50,8 +50,8 @@ func union(lists ...[]string) (all []string) {
 func (d *draft) translations(languages []string) (tags []string, err error) {
 	for _, language := range languages {
 		tag, err := caption.ParseLanguage(language)
-		if err != nil || tag == caption.Undetermined {
-			return nil, fmt.Errorf("translations: %w: %.40q is not a language tag such as en or pt-BR", ErrInvalid, language)
+		if err != nil || !caption.KnownLanguage(tag) {
+			return nil, fmt.Errorf("translations: %w: %.40q is not a language tag such as en, ja or pt-BR", ErrInvalid, language)
 		}
 		if tags = union(tags, []string{tag}); len(tags) > caption.TranslationsMax {
 			return nil, fmt.Errorf("translations: %w: at most %d languages", ErrInvalid, caption.TranslationsMax)

@@ -53,3 +53,12 @@ func TestTranslationTargets(t *testing.T) {
 		}
 	}
 }
+
+func TestTranslationNeedsKnownLanguages(t *testing.T) {
+	for tag, want := range map[string]error{"ja": nil, "ZH_tw": nil, "yue": nil, "jp": ErrInvalid, "xx": ErrInvalid, "und": ErrInvalid} {
+		_, err := cast(t).Decide(time.Unix(1e9, 0), who("ada"), SetCaptions{Translations: &[]string{tag}})
+		if !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", tag, err, want)
+		}
+	}
+}
