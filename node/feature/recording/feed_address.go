@@ -3,6 +3,8 @@ package recording
 import (
 	"context"
 	"net/http"
+	"path"
+	"strings"
 
 	"rotunda"
 	"rotunda/control/people"
@@ -27,6 +29,7 @@ func (f *feeds) newAddress(user rotunda.UserID, p people.Profile) string {
 	base := f.host.Config.HTTP.Public()
 	show, _ := f.host.People.MovedTo(user)
 	switch self := roomlink.Feed(base, user); {
+	case f.leadsBack(user, p.PodcastRedirect):
 	case p.PodcastRedirect != "" && p.PodcastGUID != "": // without a podcast, any guest could use this site as an open redirect
 		return p.PodcastRedirect
 	case show != "":
@@ -35,6 +38,13 @@ func (f *feeds) newAddress(user rotunda.UserID, p people.Profile) string {
 		return self
 	}
 	return ""
+}
+
+// leadsBack reports whether a URL is that of a feed which has moved into a show, and so redirects to the show's.
+func (f *feeds) leadsBack(show rotunda.UserID, address string) bool {
+	user := rotunda.UserID(strings.TrimSuffix(path.Base(address), ".xml"))
+	movedTo, _ := f.host.People.MovedTo(user)
+	return movedTo == show && podcast.GUID(address) == podcast.GUID(roomlink.Feed(f.host.Config.HTTP.Public(), user))
 }
 
 // redirects reports whether a request for a feed gets 301. self is the feed's URL under the mesh's public name.

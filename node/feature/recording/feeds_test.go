@@ -326,7 +326,7 @@ func TestPlaysCountListeners(t *testing.T) {
 		{"Firefox", "Sec-Fetch-Site", "same-origin", 2},
 	} {
 		st.request(t.Context(), "GET", url, "User-Agent", step.app, step.header, step.value)
-		if plays, err := st.routes.plays.total(t.Context(), id); err != nil || plays != step.plays {
+		if plays, err := st.routes.plays.Plays(t.Context(), id); err != nil || plays != step.plays {
 			t.Errorf("step %d: %d plays (%v), want %d", i, plays, err, step.plays)
 		}
 	}

@@ -245,6 +245,8 @@ func TestPageBecomesAShow(t *testing.T) {
 		if after := guids.FindAllString(awaitTexts(fan, feed, string(first), "Tide Tables"), -1); len(before) == 0 || !slices.Equal(before, after) {
 			t.Errorf("the GUIDs were %q, and are %q", before, after)
 		}
+		ada.Expect(http.StatusOK, "PATCH", "/v1/shows/"+string(show), `{"podcastRedirect":"`+n.URL+oldFeed+`"}`)
+		fan.Expect(http.StatusOK, "GET", feed, "") // a redirect would be a loop
 		bob.Expect(http.StatusNotFound, "GET", api.RoomPath(private, ""), "")
 		bob.Expect(http.StatusOK, "GET", api.RoomPath(first, "/recording/keep"), "")
 		troll.Expect(http.StatusForbidden, "GET", api.RoomPath(first, "/recording.opus"), "")
