@@ -14,6 +14,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/audit"
 	"rotunda/control/avatar"
+	"rotunda/control/live"
 	"rotunda/control/lobby"
 	"rotunda/control/people"
 	"rotunda/control/room"
@@ -51,7 +52,7 @@ type (
 		NextCursor string           `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
 	}
 	exportedRoom struct {
-		Room      room.View `json:"room" doc:"The room as its listeners see it."`
+		Room      live.View `json:"room" doc:"The room as its listeners see it."`
 		Recording bool      `json:"recording" example:"true" doc:"Whether the room has a recording that belongs to this user or show."`
 	}
 )
@@ -125,7 +126,7 @@ func (a *routes) exported(s *room.State, u rotunda.UserID) (r exportedRoom, ok b
 		return r, false
 	}
 	recorded := !s.StartedAt.IsZero() && !s.Recording.Since.IsZero() && !s.RecordingExpired(a.host.Expiry.Now(), a.host.Retention())
-	return exportedRoom{s.View(), recorded && owner == u}, true
+	return exportedRoom{live.View{View: s.View()}, recorded && owner == u}, true
 }
 
 // describe adds the parts of an export that are not rooms.
