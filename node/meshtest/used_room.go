@@ -26,7 +26,7 @@ type UsedRoom struct {
 // storingFeatures lists what UseEveryFeature covers. A feature that stores nothing has the value false.
 var storingFeatures = map[string]bool{
 	"operator": true, "webhooks": true, "push": true, "attendance": true, "transcripts": true, "recordings": true, "questions": true, "evidence": true,
-	"captions": false, "bots": false, "playback": false, "hls": false,
+	"statistics": true, "captions": false, "bots": false, "playback": false, "hls": false, "export": false,
 }
 
 // UseEveryFeature runs a room in which every feature stores data.

@@ -145,6 +145,10 @@ func awaitEveryFeature(r meshtest.UsedRoom) (read func() map[string]string) {
 			r.Olga.Do("GET", "/operator/webhooks", nil, &hooks, http.StatusOK)
 			return len(hooks.Webhooks) > 0
 		})
+		m.Await("the room has statistics", func() bool {
+			_, body := r.Ada.Try("GET", "/hosts/ada/statistics", nil, "")
+			return strings.Contains(string(body), string(r.ID))
+		})
 		r.Olga.Do("GET", "/operator/audit?user=eve", nil, &audit, http.StatusOK)
 		all["webhooks and audit"] = fmt.Sprint(hooks, audit)
 		return all

@@ -26,7 +26,7 @@ import (
 type outlet struct{ id, path string }
 
 // recorded reports whether the route serves the recording, which has its own access.
-func (o outlet) recorded() bool { return strings.Contains(o.path, "record") }
+func (o outlet) recorded() bool { return strings.Contains(o.path, "record") || o.id == "getUserVoice" }
 
 // anonymous reports whether the route is the HLS playlist, whose segments are the same for every caller.
 func (o outlet) anonymous() bool { return o.id == "getPlaylist" }

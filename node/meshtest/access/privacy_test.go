@@ -209,7 +209,7 @@ func (s *show) listen(u *meshtest.User) {
 	for _, o := range s.outlets {
 		all.Go(func() {
 			got := o.read(ctx, u, s.id)
-			if len(got) > 0 && (o.recorded() && s.now.hidden || o.id == "getSpeakerTrack" || o.id == "streamListenIn") {
+			if len(got) > 0 && (o.recorded() && s.now.hidden || o.id == "getSpeakerTrack" || o.id == "getUserVoice" || o.id == "streamListenIn") {
 				s.Errorf("%s gives %s %d bytes, want a refusal", o.id, u.User, len(got))
 			}
 			for _, at := range s.sent(got) {

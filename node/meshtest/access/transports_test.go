@@ -127,6 +127,12 @@ var transports = []transport{
 		return h.download(h.Client, api.RoomPath(h.scene.replay, "/recording/tracks/"+string(h.scene.host.User)))
 	}},
 	{
+		name: "exported voice", kind: access.Download, operations: []string{"getUserVoice"}, place: replay, accepts: only(operatorRole),
+		prepare: func(_ *testing.T, h *holder) dialer {
+			return h.download(h.Client, "/v1/operator/rooms/"+string(h.scene.replay)+"/voices/"+string(h.scene.host.User))
+		},
+	},
+	{
 		name: "evidence", kind: access.Download, operations: []string{"playEvidence"}, place: noRoom, accepts: only(operatorRole),
 		prepare: func(_ *testing.T, h *holder) dialer { return h.download(h.Client, h.scene.clipPath) },
 	},

@@ -275,6 +275,10 @@ func testCeiling(t *testing.T, blasting int, limit ceilingtest.Loudness) {
 		if heard["getSpeakerTrack"] = r.file(r.host, "/recording/tracks/"+r.callers[0].ID()); loudest(heard["getSpeakerTrack"]) < blastLUFS {
 			t.Errorf("the caller's track reaches %.1f LUFS, want the original", loudest(heard["getSpeakerTrack"]))
 		}
+		voice := r.m.Nth(0).Operator("olga").Expect(http.StatusOK, "GET", "/v1/operator/rooms/"+string(r.id)+"/voices/"+r.callers[0].ID(), "")
+		if heard["getUserVoice"] = decodeStereo(t, []byte(voice)); loudest(heard["getUserVoice"]) < blastLUFS {
+			t.Errorf("the caller's exported voice reaches %.1f LUFS, want the original", loudest(heard["getUserVoice"]))
+		}
 		for _, id := range audioOperations(r.host) {
 			if heard[id] == nil {
 				t.Errorf("this test does not check the audio of %s", id)
