@@ -79,8 +79,8 @@ func TestBotsAreNotListeners(t *testing.T) {
 
 		var ended room.View
 		ada.Do("POST", path+"/end", nil, &ended, http.StatusOK)
-		if len(ended.Audience) != 1 || ended.Audience[0].Listeners != 1 || ended.Totals.Attended != 1 {
-			t.Errorf("audience = %v, totals = %+v; want one listener", ended.Audience, ended.Totals)
+		if len(ended.Audience) != 1 || ended.Audience[0].Listeners != 1 || ended.Totals.Attended != 2 {
+			t.Errorf("audience = %v, totals = %+v; want one listener, and Ada and Bob as attendees", ended.Audience, ended.Totals)
 		}
 	})
 }
