@@ -56,7 +56,7 @@ var long = []string{
 	// TestPagePublicClient, TestPageReactExample and TestPagePhoneListensInOtherPlayers.
 	"TestExamplePages", "TestExampleBackends", "TestSystemMediaControls",
 	// TestPageCaptions, and the stories about recognizers, residency and waiting lines in node/meshtest.
-	"TestPageCaptionsOnDevices", "TestDevicesWithoutLanguagePacks", "TestPageOffersInWords", // also on-device.test.ts
+	"TestPageCaptionsOnDevices", "TestPageWithoutLanguagePacks", "TestPageOffersInWords", // also on-device.test.ts
 	"TestMachineCaptionsFromSpeech", "TestResidencyInThePage", "TestWaitingInLine",
 	// captions.test.ts, node/translate and the tests of translation in node/meshtest/features.
 	"TestTranslatedSpeech", "TestTranslationAtACDN",

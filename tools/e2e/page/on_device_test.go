@@ -93,7 +93,7 @@ func TestPageCaptionsOnDevices(t *testing.T) {
 }
 
 // Debian's Chromium has both APIs and no language packs. The room keeps working, and a reader learns that the host is not captioned.
-func TestDevicesWithoutLanguagePacks(t *testing.T) {
+func TestPageWithoutLanguagePacks(t *testing.T) {
 	node := sharedNode(t).URLs[0]
 	offline := []chromedp.ExecAllocatorOption{ // the browser must not download anything
 		chromedp.Flag("no-proxy-server", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"),
