@@ -1,9 +1,9 @@
 package features_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -36,13 +36,16 @@ func episodesOf(u *meshtest.User, owner, query string) (rows []episodeRow, next 
 // playAnonymously plays a room's HTTP stream without a token, from a machine of its own.
 func playAnonymously(n *meshtest.Node, id rotunda.RoomID) (stop func()) {
 	u := n.Guest("Player")
-	response, err := u.HTTP.Get(n.URL + api.RoomPath(id, "/listen.opus"))
-	noError(u.T(), err)
-	if response.StatusCode != http.StatusOK {
-		u.T().Fatalf("the stream has the status %d", response.StatusCode)
-	}
-	go func() { _, _ = io.Copy(io.Discard, response.Body) }()
-	return func() { _ = response.Body.Close() }
+	stop, _ = meshtest.Drain(u.T(), func(ctx context.Context) (*http.Response, error) {
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, n.URL+api.RoomPath(id, "/listen.opus"), nil)
+		noError(u.T(), err)
+		response, err := u.HTTP.Do(request)
+		if err == nil && response.StatusCode != http.StatusOK {
+			u.T().Fatalf("the stream has the status %d", response.StatusCode)
+		}
+		return response, err
+	})
+	return stop
 }
 
 // A guest listens for three minutes, and two players for one each. Two users speak. The room is silent, so the log has no report when the home is killed.
@@ -127,7 +130,7 @@ func TestStatisticsOutlastTheRoomsListing(t *testing.T) {
 		ada = m.SkipGrace(m.Restart(m.Nth(0))).SignIn(token.Claims{User: ada.User, Name: "Ada"})
 		time.Sleep(65 * time.Second) // two rounds of retention
 		wantExpired(t, ada, first)
-		ada.Expect(http.StatusNotFound, "GET", "/v1/hosts/"+ada.ID(), "") // her page has no rooms any longer
+		meshtest.WantText(t, "her page", ada.Expect(http.StatusOK, "GET", "/v1/hosts/"+ada.ID(), ""), true, `"replays":[]`)
 		check("after 40 days", want)
 		ada.Expect(http.StatusNoContent, "DELETE", api.RoomPath(second, ""), "")
 		check("after a room's deletion", want[1:])
