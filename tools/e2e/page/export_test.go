@@ -32,6 +32,7 @@ func TestPageHostLeaves(t *testing.T) {
 	notes := "How tides work\n\n<" + ada.URL + "/r/" + room + ">\n\nSpeakers\n- Ada\n"
 	l.until("has copied the notes", fmt.Sprintf(`window.testCopied === %q`, notes), e2e.Patience)
 
+	l.run(fmt.Sprintf(`(localStorage.setItem("rotunda.identity", JSON.stringify({user: %q, name: "Ada", token: %q})), true)`, ada.User, ada.Token))
 	l.open(ada.URL + "/u/" + ada.User)
 	l.press("Podcast")
 	l.clickOn(`//summary[.="Export rooms and replays"]`)
