@@ -193,7 +193,7 @@ func (e EventShow) apply(s *State, h Header) {
 	if s.Series.Active() {
 		s.Series.Repeat.Host = e.Show
 	}
-	if s.Phase == Scheduled && s.KeepsAttendance() { // listeners are told who reads the report, so it cannot move later
+	if s.Phase == Scheduled && s.KeepsAttendance() { // the notice names the reader of the report, so it cannot move later
 		s.Attendance.Owner = e.Show
 	}
 	for _, u := range e.Barred {

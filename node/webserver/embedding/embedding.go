@@ -104,7 +104,7 @@ type oEmbedResponse struct {
 	ThumbnailHeight int    `json:"thumbnail_height"`
 }
 
-// subject is what an oEmbed description says about a link.
+// subject holds the details of a link for its oEmbed description.
 type subject struct{ title, author, player, thumbnail string }
 
 // subjectOf describes the link to a room, a host or a show. It reports false if that cannot be embedded.

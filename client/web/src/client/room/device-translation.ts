@@ -26,7 +26,7 @@ interface Source {
   translator?: Translator;
 }
 
-/** Reading is what the user reads. */
+/** Reading holds the captions that are shown to the user. */
 export interface Reading extends CaptionState {
   /** The language that this device adds to the room's, or "". */
   extra: string;
