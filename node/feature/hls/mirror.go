@@ -17,7 +17,7 @@ const (
 	// holdMax is how long a request waits for a future segment. Caches would repeat a 404 after the segment exists.
 	holdMax = 3 * time.Second
 	// A call may take callTimeout plus callTrips round trips, because it may open a connection. Clients have buffered more than that.
-	callTimeout, callTrips = 400 * time.Millisecond, 4
+	callTimeout, callTrips = 500 * time.Millisecond, 4
 	// failedFor is how long a writer is skipped after a failed call. If no other writer may replace it, it is called again after retryAfter.
 	failedFor, retryAfter = 4 * time.Second, 100 * time.Millisecond
 	// newest selects a writer's newest segment.
