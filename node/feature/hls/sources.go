@@ -35,11 +35,11 @@ func (s *sources) mirrorOf(node rotunda.NodeID) *mirror {
 	return m.(*mirror)
 }
 
-// candidates returns the core nodes that may write the room's segments, best first. preferred may be empty.
+// candidates returns the core nodes that may write the room's segments, best first. preferred may be empty, and is ignored while it is suspect.
 func (s *sources) candidates(preferred rotunda.NodeID) []rotunda.Member {
 	cores := slices.DeleteFunc(s.host.Mesh.Cores(), func(m rotunda.Member) bool { return !m.State.Up() })
 	rank := func(m rotunda.Member) int {
-		return slices.Index([]bool{m.ID == preferred, m.State == rotunda.Alive, true}, true)
+		return slices.Index([]bool{m.ID == preferred && m.State != rotunda.Suspect, m.State == rotunda.Alive, true}, true)
 	}
 	slices.SortFunc(cores, func(a, b rotunda.Member) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(rendezvous.Weight(s.id, b.ID), rendezvous.Weight(s.id, a.ID)))
