@@ -97,6 +97,7 @@ func TestPageWithoutLanguagePacks(t *testing.T) {
 	node := sharedNode(t).URLs[0]
 	offline := []chromedp.ExecAllocatorOption{ // the browser must not download anything
 		chromedp.Flag("no-proxy-server", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"),
+		chromedp.ExecPath("chromium"), // in the headless shell, SpeechRecognition.available never returns
 	}
 	ada := &layoutChecker{page: openBrowser(t, "Ada", adasVoice.record(t), offline...)}
 	ada.first(spanishBrowser)
