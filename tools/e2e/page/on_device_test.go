@@ -130,8 +130,9 @@ func TestPageWithoutLanguagePacks(t *testing.T) {
 	ada.first(`SpeechRecognition.available = async () => "available"; localStorage.setItem("rotunda.ownCaptions", "yes")`)
 	ada.open(node + "/r/" + room + "?raw")
 	ada.clickOn(joinButton)
-	ada.press("Start speaking")
+	ada.press("Turn on microphone")
 	ada.sees("could not caption your speech")
+	ada.press("Unmute")
 	ada.sees("Not captioned: ")
 }
 
