@@ -30,8 +30,8 @@ const (
 	recentMax = 10
 	// playReaders is the number of play counts that a request reads concurrently.
 	playReaders = 8
-	// rankMax exceeds every Unix time.
-	rankMax = 999_999_999_999
+	// rankMax exceeds every Unix time in milliseconds.
+	rankMax = 999_999_999_999_999
 )
 
 // episode is the value of a row.
@@ -50,13 +50,13 @@ type episode struct {
 
 // place sorts the newest episode first.
 func (e episode) place() api.Place {
-	return api.Place{Rank: rankMax - e.StartedAt.Unix(), ID: string(e.Room)}
+	return api.Place{Rank: rankMax - e.StartedAt.UnixMilli(), ID: string(e.Room)}
 }
 
 func ownerPrefix(owner rotunda.UserID) string { return "episode/" + string(owner) + "/" }
 
 func episodeKey(owner rotunda.UserID, p api.Place) string {
-	return fmt.Sprintf("%s%012d/%s", ownerPrefix(owner), p.Rank, p.ID)
+	return fmt.Sprintf("%s%015d/%s", ownerPrefix(owner), p.Rank, p.ID)
 }
 
 // store reads and writes the table. Its errors wrap control.ErrUnavailable if the table cannot be reached.
