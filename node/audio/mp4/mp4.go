@@ -16,7 +16,7 @@ import (
 	"rotunda/node/audio/opus"
 )
 
-// LengthMax is the length that fits the 32-bit duration of an MP4 track.
+// LengthMax is the length that fits a 32-bit duration. It also bounds the sample table, which Write builds in memory.
 const LengthMax = 24*time.Hour + 51*time.Minute
 
 // ErrTooLong reports that the audio exceeds LengthMax.
