@@ -1,0 +1,1 @@
+import"./chunk-LWYM2VBV.js";

@@ -1,1 +1,0 @@
-import{d as a}from"./chunk-K7JQKMUZ.js";import"./chunk-VULVAL6B.js";import"./chunk-UCDX6MIV.js";import"./chunk-YJOWGKRZ.js";import"./chunk-LR33ZBYB.js";import"./chunk-G65SG2WL.js";import"./chunk-H4HIF7UY.js";import"./chunk-OEEP2LBY.js";import"./chunk-FZ4XPYLO.js";import"./chunk-U7UYAW3Y.js";import"./chunk-4LGVNLRJ.js";export{a as ProfileSheet};

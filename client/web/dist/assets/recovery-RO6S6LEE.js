@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d,p as e}from"./chunk-LR33ZBYB.js";import"./chunk-H4HIF7UY.js";import"./chunk-FZ4XPYLO.js";import"./chunk-4LGVNLRJ.js";export{c as RecoveryOffer,d as RecoverySheet,e as ReplacedLink,b as hasSavedLink,a as markUnsaved};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-VULVAL6B.js";import"./chunk-UCDX6MIV.js";import"./chunk-YJOWGKRZ.js";import"./chunk-OEEP2LBY.js";import"./chunk-FZ4XPYLO.js";import"./chunk-4LGVNLRJ.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-YPMOBJE6.js";import"./chunk-FZ4XPYLO.js";import"./chunk-U7UYAW3Y.js";import"./chunk-4LGVNLRJ.js";export{b as Withdraw,c as WithdrawAfter,d as WithdrawalPage,a as useCopyWithdrawal};
