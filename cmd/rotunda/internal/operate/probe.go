@@ -54,7 +54,7 @@ The probe learns the regions and their nodes from the given nodes. It keeps chec
 disappears from the mesh. With --once, it prints a table and exits with status 1 if any region fails.
 
 The probe joins as two guests. If guests may not create rooms, use --key or --tokens.
-See docs/operate/probe.md.`,
+See docs/operate/monitoring.md.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			cfg, err := o.config(args)

@@ -36,7 +36,7 @@ its environment. The node may be running or stopped.
   rotunda doctor --config /etc/rotunda/node.yaml
 
 It also warns if the socket buffers or the memory are too small, and of certificates and join tokens that expire
-soon. The exit status is 1 if any service fails. See docs/operate/dependencies.md for what is tried.`,
+soon. The exit status is 1 if any service fails. See docs/operate/monitoring.md for what is tried.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			source := cli.LocalSource(file, data)
