@@ -85,7 +85,7 @@ func TestListsAreTheSameWithTheArchive(t *testing.T) {
 		for range 200 {
 			pick := func(values ...string) string { return values[max(0, random.IntN(len(values)+3)-3)] }
 			f := lobby.Filter{Replay: []*bool{nil, nil, new(true), new(false)}[random.IntN(4)]}
-			for _, host := range strings.Fields(pick("", "host1", "host1 host2")) {
+			for host := range strings.FieldsSeq(pick("", "host1", "host1 host2")) {
 				f.Hosts = append(f.Hosts, rotunda.UserID(host))
 			}
 			caller := []lobby.Caller{{}, {User: "host0"}, {User: "host1", Room: ended[7]}, {User: "olga", Operator: true}}[random.IntN(4)]

@@ -84,7 +84,7 @@ func nearestMesh(d *dice, nodes int) [][]*nearestNode {
 			at.Vec[axis] *= 1 + coordinateError*(2*d.unit()-1)
 		}
 		regions[place] = append(regions[place], &nearestNode{
-			Node:  nearest.Node{Base: fmt.Sprint("node-", i), Region: string(Places[place].Region), Load: d.n(50), Position: at.Position()},
+			Base: fmt.Sprint("node-", i), Region: string(Places[place].Region), Load: d.n(50), Position: at.Position(),
 			place: place, extra: d.time(0, 4*withinRegion), dead: d.is(deadChance),
 		})
 	}

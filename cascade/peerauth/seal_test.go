@@ -23,7 +23,7 @@ func TestSeal(t *testing.T) {
 			t.Fatal(name, err)
 		}
 		id, got, err := peerauth.Open(ca.Roots(), sealedAt, "fact", b)
-		if err != nil || id != (peerauth.Peer{Identity: peerauth.Identity{Region: "eu", ID: "a"}}) || !bytes.Equal(got, message) {
+		if err != nil || id != (peerauth.Peer{Region: "eu", ID: "a"}) || !bytes.Equal(got, message) {
 			t.Errorf("%s: opened %v, %q, %v", name, id, got, err)
 		}
 		if _, _, err := peerauth.Open(ca.Roots(), sealedAt, "other", b); !errors.Is(err, peerauth.ErrNotMember) {

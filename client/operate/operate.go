@@ -106,7 +106,7 @@ func (m Mesh) nodes(ctx context.Context, o settings.Overview) (all []Node, err e
 	}
 	for _, n := range o.Nodes {
 		if find(all, n.ID) == nil {
-			all = append(all, Node{Member: rotunda.Member{ID: n.ID, Region: n.Region, Edge: n.Edge, State: rotunda.Left}})
+			all = append(all, Node{ID: n.ID, Region: n.Region, Edge: n.Edge, State: rotunda.Left})
 		}
 		find(all, n.ID).Fingerprint = n.Fingerprint()
 	}
@@ -131,7 +131,7 @@ func find(nodes []Node, id rotunda.NodeID) *Node {
 // member returns a node's current entry in the member list. An unlisted node has left.
 func (m Mesh) member(ctx context.Context, id rotunda.NodeID) (rotunda.Member, error) {
 	all, err := m.nodes(ctx, settings.Overview{})
-	return cmp.Or(find(all, id), &Node{Member: rotunda.Member{ID: id, State: rotunda.Left}}).Member, err
+	return cmp.Or(find(all, id), &Node{ID: id, State: rotunda.Left}).Member, err
 }
 
 // forRunning calls f for the running nodes, concurrently.

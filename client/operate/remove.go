@@ -162,7 +162,7 @@ func target(nodes []Node, o settings.Overview, id rotunda.NodeID) (Node, error) 
 	n := find(nodes, id)
 	for _, listed := range slices.Backward(slices.Concat(o.Removed, o.Nodes)) {
 		if listed.ID == id {
-			n = cmp.Or(n, &Node{Member: rotunda.Member{ID: id, Region: listed.Region, State: rotunda.Left}})
+			n = cmp.Or(n, &Node{ID: id, Region: listed.Region, State: rotunda.Left})
 			n.Edge = listed.Edge // the thief of a core node can show an edge's certificate
 			break
 		}

@@ -137,12 +137,12 @@ func TestHostilePackets(t *testing.T) {
 		rtp.Header
 		payload string
 	}{
-		{name: "unknown payload type", Header: rtp.Header{PayloadType: 99}, payload: "bad"},
-		{name: "padding longer than the packet (CVE-2025-49140)", Header: rtp.Header{Padding: true}, payload: "bad\xff"},
-		{name: "padding of no length (CVE-2025-49140)", Header: rtp.Header{Padding: true}, payload: "bad\x00"},
-		{name: "nothing but padding", Header: rtp.Header{Padding: true}, payload: "\x00\x00\x03"},
-		{name: "two-byte extensions", Header: rtp.Header{Extension: true, ExtensionProfile: rtp.ExtensionProfileTwoByte}, payload: "two"},
-		{name: "full CSRC list", Header: rtp.Header{CSRC: make([]uint32, 15)}, payload: "csrc"},
+		{name: "unknown payload type", PayloadType: 99, payload: "bad"},
+		{name: "padding longer than the packet (CVE-2025-49140)", Padding: true, payload: "bad\xff"},
+		{name: "padding of no length (CVE-2025-49140)", Padding: true, payload: "bad\x00"},
+		{name: "nothing but padding", Padding: true, payload: "\x00\x00\x03"},
+		{name: "two-byte extensions", Extension: true, ExtensionProfile: rtp.ExtensionProfileTwoByte, payload: "two"},
+		{name: "full CSRC list", CSRC: make([]uint32, 15), payload: "csrc"},
 	} {
 		t.Run(bad.name, func(t *testing.T) {
 			send(bad.Header, bad.payload)

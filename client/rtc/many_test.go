@@ -108,7 +108,7 @@ func TestVideoIsRejected(t *testing.T) {
 		t.Fatal(err)
 	}
 	await(t, connected, "connection")
-	if err := sound.WriteRTP(&rtp.Packet{Header: rtp.Header{Version: 2, SequenceNumber: 7}, Payload: []byte{0xf8}}); err != nil {
+	if err := sound.WriteRTP(&rtp.Packet{Version: 2, SequenceNumber: 7, Payload: []byte{0xf8}}); err != nil {
 		t.Fatal(err)
 	}
 	if p := await(t, got, "audio"); p.Sequence != 7 {

@@ -128,7 +128,7 @@ func TestCatchUpRemovesOnlyStandingDelay(t *testing.T) {
 		var c catchUp
 		due := start.Add(backlog)
 		for i := range 2500 {
-			u := result{chunk: chunk{payload: []byte{0}, duration: rotunda.FrameDuration, level: pcm.Silence}, arrived: start.Add(frames(i / block * block))}
+			u := result{payload: []byte{0}, duration: rotunda.FrameDuration, level: pcm.Silence, arrived: start.Add(frames(i / block * block))}
 			if isSpeech(i) {
 				u.level = 20
 			}

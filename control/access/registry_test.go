@@ -44,7 +44,7 @@ func (f *fixture) do(cmd room.Command) *room.State {
 // open opens a lease for Bob in the state s. lost receives the reason for which it ends.
 func (f *fixture) open(s *room.State, until time.Time) (lease *access.Lease, lost *error) {
 	f.Helper()
-	lease, err := f.registry.Open(s, access.Request{Transport: access.WHEP, Holder: access.Holder{Claims: token.Claims{User: "bob"}}, Until: until})
+	lease, err := f.registry.Open(s, access.Request{Transport: access.WHEP, Claims: token.Claims{User: "bob"}, Until: until})
 	if err != nil {
 		return nil, &err
 	}
@@ -114,7 +114,7 @@ func TestWhoIsRemoved(t *testing.T) {
 			{User: "bob"}: access.ErrRemoved, {User: "cyd"}: nil, {}: nil, {User: "bob", Room: f.state.ID, Manage: true}: nil,
 		} {
 			time.Sleep(time.Millisecond)
-			lease, err := f.registry.Open(f.do(room.Refresh{}), access.Request{Transport: access.Captions, Holder: access.Holder{Claims: claims}})
+			lease, err := f.registry.Open(f.do(room.Refresh{}), access.Request{Transport: access.Captions, Claims: claims})
 			if err != nil {
 				t.Fatal(err)
 			}

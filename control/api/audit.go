@@ -12,7 +12,6 @@ import (
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/access"
 	"rotunda/control/audit"
 	"rotunda/control/delivery"
 	"rotunda/control/people"
@@ -114,7 +113,7 @@ func (a *Router) auditAccess(ctx context.Context, action string, in admission) {
 func (a *Router) AuditPrivateRead(ctx context.Context, id rotunda.RoomID) {
 	c, _ := OptionalClaims(ctx)
 	if x := exchangeOf(ctx); x != nil && x.auditsRead() {
-		a.auditAccess(ctx, x.route.AuditAction(), admission{Holder: access.Holder{Claims: c}, room: id, asOperator: c.Operator})
+		a.auditAccess(ctx, x.route.AuditAction(), admission{Claims: c, room: id, asOperator: c.Operator})
 	}
 }
 

@@ -61,7 +61,7 @@ const unknownVersion = -1
 func decodeRow(row eventlog.Row) profileRow {
 	var r profileRow
 	if row.Version != 0 && json.Unmarshal(row.Value, &r) != nil {
-		r = profileRow{Profile: Profile{Hidden: true}}
+		r = profileRow{Hidden: true}
 	}
 	r.user, r.version = userOfKey(row.Key), row.Version
 	return r

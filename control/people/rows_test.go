@@ -272,7 +272,7 @@ func TestRetention(t *testing.T) {
 		}{{89, "Answered Ignored g_cyd dan eve"}, {90, "Ignored g_cyd dan eve"}, {179, "Ignored g_cyd dan eve"}, {180, "dan eve"}} {
 			ahead.Store(int64(step.day * 24 * time.Hour))
 			time.Sleep(5 * time.Hour) // a pass over all buckets of rows
-			for _, text := range strings.Fields("Answered Ignored g_cyd dan eve") {
+			for text := range strings.FieldsSeq("Answered Ignored g_cyd dan eve") {
 				if got := strings.Contains(stored(t, log), text); got != strings.Contains(step.want, text) {
 					t.Errorf("day %d: the log contains %s: %v", int(step.day), text, got)
 				}

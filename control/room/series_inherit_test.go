@@ -140,7 +140,7 @@ func TestLargestInheritance(t *testing.T) {
 		st.do(Actor{User: rotunda.UserID(fmt.Sprint("cohost", i)), Role: rotunda.Speaker, Grant: true}, Claim{})
 		st.appoint("ada", rotunda.Cohost, rotunda.UserID(fmt.Sprint("cohost", i)))
 	}
-	for _, language := range strings.Fields("de es fr it ja pt ru tr") {
+	for language := range strings.FieldsSeq("de es fr it ja pt ru tr") {
 		st.do(who("ada"), AddLanguage{language})
 	}
 	st.do(who("cohost0"), SetAdmission{Key: new(linkKey)})

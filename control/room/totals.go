@@ -42,7 +42,7 @@ type Stats struct {
 // Stats returns the statistics in the log, updated with those of a node that serves the room. The arguments may be zero.
 func (s *State) Stats(peak int, totals Totals) Stats {
 	totals = s.totals.merge(totals)
-	f := Stats{Peak: max(s.peak(), peak), ViewTotals: ViewTotals{Reacted: totals.Reacted}, Waits: totals.Waits, Listened: totals.Listened}
+	f := Stats{Peak: max(s.peak(), peak), Reacted: totals.Reacted, Waits: totals.Waits, Listened: totals.Listened}
 	for _, voice := range s.voices {
 		if voice.talk.Spoke > 0 {
 			f.Spoke++

@@ -107,7 +107,7 @@ func (e *cachedExchange) Read(b []byte) (int, error) {
 		return 0, err
 	}
 	q := e.query.Questions[0]
-	reply := dnsmessage.Message{Header: dnsmessage.Header{ID: e.query.ID, Response: true, RecursionAvailable: true}, Questions: e.query.Questions}
+	reply := dnsmessage.Message{ID: e.query.ID, Response: true, RecursionAvailable: true, Questions: e.query.Questions}
 	for _, ip := range ips {
 		answer := dnsmessage.Resource{Header: dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class}}
 		switch {

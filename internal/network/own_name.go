@@ -117,7 +117,7 @@ func queryAddresses(ctx context.Context, server netip.AddrPort, name string) (ip
 
 // exchange sends a query and returns its answers. It ignores datagrams that do not match the query (RFC 5452 §9.1).
 func exchange(conn net.Conn, q dnsmessage.Question) ([]dnsmessage.Resource, error) {
-	query := dnsmessage.Message{Header: dnsmessage.Header{ID: uint16(rand.Uint32()), RecursionDesired: true}, Questions: []dnsmessage.Question{q}}
+	query := dnsmessage.Message{ID: uint16(rand.Uint32()), RecursionDesired: true, Questions: []dnsmessage.Question{q}}
 	packed, err := query.Pack()
 	if err != nil {
 		return nil, err

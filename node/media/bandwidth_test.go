@@ -63,7 +63,7 @@ type uplinkListener struct {
 
 func newUplinkRoom(t *testing.T, listeners int) *uplinkRoom {
 	s, w := still(t, nil, 1)
-	r := &uplinkRoom{Server: s, room: s.Room(), path: &bottleneck{wireSocket: wireSocket{w: w}, queue: 70 * time.Millisecond}}
+	r := &uplinkRoom{Server: s, room: s.Room(), path: &bottleneck{w: w, queue: 70 * time.Millisecond}}
 	s.newTranscoder = func() (Transcoder, error) { return shrinker{}, nil }
 	s.shards[0].sender, s.shards[0].mayPause, s.bandwidth.measured = r.path, true, time.Now()
 	for i := range listeners {

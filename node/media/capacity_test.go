@@ -150,7 +150,7 @@ func TestOwnFanOutIsNoLateness(t *testing.T) {
 			waited time.Duration
 			late   bool
 		}{{singleFrames, crowd * perPacket, false}, {singleFrames, 2 * crowd * perPacket, true}, {mergedFrames, crowd * perPacket, true}} {
-			sh.begun(time.Now(), &job{recipients: recipients{room: r, rendition: c.of}, queuedAt: time.Now().Add(-c.waited)})
+			sh.begun(time.Now(), &job{room: r, rendition: c.of, queuedAt: time.Now().Add(-c.waited)})
 			if s.Late() != c.late {
 				t.Errorf("%s frames wait for %v: Late returns %v", renditionLabels[c.of], c.waited, s.Late())
 			}

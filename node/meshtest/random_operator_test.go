@@ -67,7 +67,7 @@ func (s *story) isDisturbedApartFromCommands(from time.Time) bool {
 
 // operate runs a command on a random core node.
 func (s *story) operate(ctx context.Context, c *command) error {
-	f, cores := &fault{faultKind: faultKind{name: "rotunda " + c.name, cause: c.cause | maintenance}}, withRole(s.members(), false)
+	f, cores := &fault{name: "rotunda " + c.name, cause: c.cause | maintenance}, withRole(s.members(), false)
 	if c.target != nil {
 		f.servers = []*storyServer{c.target}
 	}

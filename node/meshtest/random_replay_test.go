@@ -393,7 +393,7 @@ func (s *story) checkReplaySurvives() {
 			holders = slices.DeleteFunc(s.members(), func(at *storyServer) bool { return !slices.Contains(r.Nodes, at.ID) })
 		}
 	}
-	f := &fault{faultKind: faultKind{name: powerCut, cause: unreachable}, servers: s.members()}
+	f := &fault{name: powerCut, cause: unreachable, servers: s.members()}
 	if len(holders) > 1 && s.random.IntN(2) == 0 {
 		s.random.Shuffle(len(holders), func(i, j int) { holders[i], holders[j] = holders[j], holders[i] })
 		f.name, f.servers = holders[0].files.damage(s.random, "recordings/"+string(s.room)), holders[1:]

@@ -129,7 +129,7 @@ func (s *story) manage(ctx context.Context, at *storyServer) {
 			s.logger().Info("story: a node has failed", "node", at.ID, "error", err)
 			wait.Sleep(ctx, restartDelay)
 		case s.lacksAddress(at, ranUntil, err):
-			ended := s.record(&fault{faultKind: faultKind{name: "a node cannot find its address", cause: unreachable}, servers: []*storyServer{at}})
+			ended := s.record(&fault{name: "a node cannot find its address", cause: unreachable, servers: []*storyServer{at}})
 			wait.Sleep(ctx, restartDelay)
 			ended()
 		default:

@@ -36,7 +36,7 @@ func closeReason(err error) string {
 
 // requestOf describes the access of a session that the request of ctx opens.
 func requestOf(ctx context.Context, t access.Transport, c token.Claims) access.Request {
-	return access.Request{Transport: t, Holder: access.Holder{Claims: c, Visitor: access.VisitorOf(ctx)}}
+	return access.Request{Transport: t, Claims: c, Visitor: access.VisitorOf(ctx)}
 }
 
 // register adds a session to the registry of open access, which closes it when it loses access. state is the state that

@@ -43,7 +43,7 @@ func (rs *Rooms) ReceiveProgram(ctx context.Context, s *room.State, last time.Du
 	p.silentJoin = true
 	err := r.checkListenable(ctx)
 	if err == nil {
-		err = r.join(p, access.Request{Transport: access.Internal, Holder: access.Holder{Claims: token.Claims{Bot: true}}})
+		err = r.join(p, access.Request{Transport: access.Internal, Claims: token.Claims{Bot: true}})
 	}
 	if err != nil {
 		sink.Close()

@@ -9,7 +9,6 @@ import (
 	"rotunda/control/live"
 	"rotunda/control/room"
 	"rotunda/node/rooms/audience"
-	"rotunda/node/rooms/presence"
 )
 
 // inFlight covers audio that was spoken before a client's horizon and reached this node after it.
@@ -90,7 +89,7 @@ func (r *server) addDownloader(s *room.State, c live.Reader, counted bool, lengt
 func (r *server) copyReaders() (all []audience.Reader) {
 	for one := range r.readers {
 		_, plays := r.whepSessions[one.session]
-		all = append(all, audience.Reader{Named: presence.Named{User: one.user, Name: one.name}, Counted: one.counted && (one.user != "" || !plays)})
+		all = append(all, audience.Reader{User: one.user, Name: one.name, Counted: one.counted && (one.user != "" || !plays)})
 	}
 	return all
 }

@@ -29,7 +29,7 @@ func TestOnlyTheNodesFaultsMakeItUnhealthy(t *testing.T) {
 		{nil, abandonedWithin, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &server{Config: Config{Outcomes: new(outcome.Recorder)}}
+			s := &server{Outcomes: new(outcome.Recorder)}
 			for range 10 {
 				ctx, cancel := context.WithCancel(t.Context())
 				answered := s.trackJoin(ctx)

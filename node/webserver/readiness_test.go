@@ -10,7 +10,7 @@ import (
 
 // A node that is not ready says so to health checks, and still serves its page.
 func TestStartingNodeServesThePageAsUnavailable(t *testing.T) {
-	s := &server{Config: Config{NotReady: func() string { return "starting" }}}
+	s := &server{NotReady: func() string { return "starting" }}
 	h := s.withReadiness(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>") }))
 	for path, want := range map[string]string{"/readyz": `{"ready":false,"reason":"starting"}`, "/": "<html>"} {
 		w := httptest.NewRecorder()

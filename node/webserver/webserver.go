@@ -119,11 +119,11 @@ func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 			return routes.Avatar(ctx, s.API.Router, avatar.Hash(id))
 		},
 	})
-	embeds := embedding.Server{Config: embedding.Config{
+	embeds := embedding.Server{
 		Brand: branding, URL: cfg.Public(), NodeURL: cfg.URL, Pages: cfg.Embed, Replay: s.replayCard, Series: s.currentOfSeries, Host: s.currentOfHost,
 		Look:     func(id rotunda.RoomID) (preview.Preview, bool) { return s.cardWithReplay(ctx, id) },
 		Admitted: func(id rotunda.RoomID) (preview.Preview, bool) { return s.admittedCardOf(ctx, id) }, CDN: s.arrivalCDN,
-	}}
+	}
 	pages := webapp.Handler(branding, func(id rotunda.RoomID, query url.Values) string {
 		return cards.Tags(id, query) + embeds.Discovery(id, query) + s.endedTag(ctx, id)
 	})

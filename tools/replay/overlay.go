@@ -127,7 +127,7 @@ func writeOverlay(dir, goroot, goVersion string) (string, error) {
 	texts := map[string]string{"runtime/replay.go": runtimeFile, "os/exec/replay.go": execFile}
 	for _, e := range edits {
 		pattern := regexp.MustCompile(e.pattern)
-		for _, name := range strings.Fields(e.files) {
+		for name := range strings.FieldsSeq(e.files) {
 			if texts[name] == "" {
 				b, err := os.ReadFile(filepath.Join(src, name))
 				if err != nil {

@@ -10,6 +10,7 @@ package stall
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 )
@@ -90,12 +91,12 @@ func (w *Watch) add(now time.Time, late time.Duration) {
 	w.stood += late
 	w.late = append(w.late, lateness{now, late})
 	sum := time.Duration(0)
-	for i := len(w.late) - 1; i >= 0; i-- {
-		if now.Sub(w.late[i].until) > span {
+	for i, v := range slices.Backward(w.late) {
+		if now.Sub(v.until) > span {
 			w.late = append(w.late[:0], w.late[i+1:]...)
 			break
 		}
-		sum += w.late[i].Duration
+		sum += v.Duration
 	}
 	w.worst = max(w.worst, sum)
 }

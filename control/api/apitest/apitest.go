@@ -8,6 +8,7 @@ import (
 	"crypto/ed25519"
 	"encoding/json"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"path"
@@ -245,9 +246,7 @@ func MergePatch(target, patch any) any {
 	t, ok := target.(map[string]any)
 	out := map[string]any{}
 	if ok {
-		for name, v := range t {
-			out[name] = v
-		}
+		maps.Copy(out, t)
 	}
 	for name, v := range p {
 		if v == nil {

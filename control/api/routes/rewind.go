@@ -82,8 +82,8 @@ func (a *routes) rewind(ctx context.Context, in *rewindCall) (api.Stream, error)
 	}
 	return a.Download(s, access.Rewind, playable, func(w http.ResponseWriter, r *http.Request) error {
 		return a.serveRewind(w, r, id, live.RewindQuery{
-			Reader: live.Reader{Holder: api.HolderOf(ctx), Pass: in.Pass},
-			Since:  in.Since, Last: time.Duration(in.Seconds) * time.Second, Recorded: in.Recorded, Language: language,
+			Holder: api.HolderOf(ctx), Pass: in.Pass,
+			Since: in.Since, Last: time.Duration(in.Seconds) * time.Second, Recorded: in.Recorded, Language: language,
 		})
 	}), nil
 }

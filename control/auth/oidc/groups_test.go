@@ -2,6 +2,7 @@ package oidc_test
 
 import (
 	"errors"
+	"maps"
 	"testing"
 
 	"rotunda/control/auth/oidc"
@@ -32,9 +33,7 @@ func TestOperatorGroup(t *testing.T) {
 		p := open(t, issuer, func(cfg *oidc.Config) { cfg.OperatorGroup, cfg.GroupsClaim = "ops", c.claim })
 		who, _, err := signIn(t, p, issuer, func(k *oidctest.Token) {
 			k.Claims["sub"], k.Info = "7", c.info
-			for claim, v := range c.token {
-				k.Claims[claim] = v
-			}
+			maps.Copy(k.Claims, c.token)
 		}, nil)
 		if err != nil || who.Operator != c.want {
 			t.Errorf("%s: operator = %v, %v; want %v", name, who.Operator, err, c.want)

@@ -320,7 +320,7 @@ func tampered(t *testing.T, l *Log) {
 		remove(entryKey(room, 3))(t)
 		forged := three
 		forged.Hash[0] ^= 1
-		e := eventlog.Entry{Seq: 4, Prev: forged.Hash, Record: eventlog.Record{ID: "x", Data: []byte("forged")}}
+		e := eventlog.Entry{Seq: 4, Prev: forged.Hash, ID: "x", Data: []byte("forged")}
 		put(entryKey(room, 4), encodeEntry(e))(t)
 		put(headKey(room), appendPosition(nil, eventlog.Position{Seq: 4, Hash: e.Hash(room)}))(t)
 		select {
@@ -439,7 +439,7 @@ func BenchmarkAppendAlone(b *testing.B) {
 
 func FuzzDecodeEntry(f *testing.F) {
 	f.Add([]byte{})
-	f.Add(encodeEntry(eventlog.Entry{Record: eventlog.Record{ID: "id", Data: []byte("data")}}))
+	f.Add(encodeEntry(eventlog.Entry{ID: "id", Data: []byte("data")}))
 	f.Add(encodeEntry(eventlog.Entry{Prev: eventlog.Hash{1}})[:33])
 	f.Fuzz(func(t *testing.T, b []byte) {
 		e, err := decodeEntry(1, b)

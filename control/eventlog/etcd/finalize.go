@@ -169,7 +169,7 @@ func decodeFinalSegment(b []byte) (s eventlog.Segment, err error) {
 	for at := s.From.Seq; len(items) > 0 && err == nil; {
 		at += number()
 		id := text()
-		s.Kept = append(s.Kept, eventlog.Entry{Seq: at, Record: eventlog.Record{ID: string(id), Data: text()}})
+		s.Kept = append(s.Kept, eventlog.Entry{Seq: at, ID: string(id), Data: text()})
 	}
 	return s, err
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"strings"
 	"sync"
 	"testing"
@@ -90,9 +91,7 @@ func TestBackupRestoreVerify(t *testing.T) {
 		t.Fatal(err)
 	}
 	now := map[string]eventlog.Position{}
-	for room, at := range want {
-		now[room] = at
-	}
+	maps.Copy(now, want)
 	now["room-001"] = head
 	wantRooms(t, verifyDir(dir), now)
 
@@ -259,9 +258,7 @@ func TestGrowAndShrink(t *testing.T) {
 	}
 	eventually(t, "the cluster takes a member", func() error { return logs[0].AddMember(t.Context(), peer) })
 	peers := map[string]string{"node-3": peer}
-	for name, url := range c.configs[0].Peers {
-		peers[name] = url
-	}
+	maps.Copy(peers, c.configs[0].Peers)
 	fourth := open(t, Config{
 		Name: "node-3", DataDir: t.TempDir(), Peers: peers, Join: true, ListenPeer: addresses[0], ListenClient: addresses[1],
 		TLS: c.authority.node(t, "node-3"),

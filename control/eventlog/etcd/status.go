@@ -55,7 +55,7 @@ func (l *Log) Status(ctx context.Context, cfg Config) []MemberStatus {
 	newest = newestStatus(servers)
 	out := []MemberStatus{}
 	for _, m := range newest.members {
-		status := MemberStatus{Member: Member{Name: m.Name, Peer: cmp.Or(m.PeerURLs...), Learner: m.IsLearner}, Leader: m.ID == newest.leader}
+		status := MemberStatus{Name: m.Name, Peer: cmp.Or(m.PeerURLs...), Learner: m.IsLearner, Leader: m.ID == newest.leader}
 		if i := slices.IndexFunc(servers, func(s serverStatus) bool { return s.id == m.ID }); i >= 0 {
 			status.Answers, status.Bytes, status.id, status.endpoint = true, servers[i].bytes, m.ID, servers[i].endpoint
 		}
@@ -79,13 +79,13 @@ func newestStatus(servers []serverStatus) serverStatus {
 func (c Config) configuredMembers() []MemberStatus {
 	out := []MemberStatus{}
 	for name, peer := range c.Peers {
-		out = append(out, MemberStatus{Member: Member{Name: name, Peer: strings.TrimSuffix(peer, "https://")}}) // a standalone log has no peer address
+		out = append(out, MemberStatus{Name: name, Peer: strings.TrimSuffix(peer, "https://")}) // a standalone log has no peer address
 	}
 	if len(out) > 0 {
 		return out
 	}
 	for _, endpoint := range c.Endpoints {
-		out = append(out, MemberStatus{Member: Member{Name: endpoint}})
+		out = append(out, MemberStatus{Name: endpoint})
 	}
 	return out
 }

@@ -16,8 +16,8 @@ func TestSuccessorOf(t *testing.T) {
 		"aB": "a): start those", "Ab": "b): start those", "ABc": "c): start or remove", "aBCd": "d, a): start those", "ABCde": "d, e): start or remove",
 	} {
 		var all []MemberStatus
-		for _, name := range strings.Split(members, "") {
-			all = append(all, MemberStatus{Member: Member{Name: name, Learner: strings.EqualFold(name, "l")}, Answers: name < "a", Leader: name == "X"})
+		for name := range strings.SplitSeq(members, "") {
+			all = append(all, MemberStatus{Name: name, Learner: strings.EqualFold(name, "l"), Answers: name < "a", Leader: name == "X"})
 		}
 		if got, err := successorOf(all[0], all); got.Name != want && (len(want) == 1 || !strings.Contains(errorText(err), want)) {
 			t.Errorf("%s: got %q and %v, want %q", members, got.Name, err, want)

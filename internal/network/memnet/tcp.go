@@ -149,7 +149,7 @@ func (h *Host) connect(source netip.Addr, peer *Host, to netip.AddrPort) (*conn,
 	if err != nil {
 		return nil, err
 	}
-	client, server := &conn{socket: socket{host: h, local: from}}, &conn{socket: socket{host: peer, local: to}}
+	client, server := &conn{host: h, local: from}, &conn{host: peer, local: to}
 	client.peer, server.peer = server, client
 	client.port, server.port = Port{true, to.Port()}, Port{true, to.Port()}
 	h.net.conns[client], h.net.conns[server] = struct{}{}, struct{}{}

@@ -34,7 +34,7 @@ func (h *Host) ListenPacket(address string) (net.PacketConn, error) {
 	if err != nil {
 		return nil, &net.OpError{Op: "listen", Net: "udp", Addr: net.UDPAddrFromAddrPort(at), Err: err}
 	}
-	c := &packetConn{socket: socket{host: h, local: at}}
+	c := &packetConn{host: h, local: at}
 	h.sockets[at.Port()] = c
 	return c, nil
 }

@@ -47,7 +47,7 @@ func (l *Limiter) Limit(now time.Time, f *rotunda.Frame) *rotunda.Frame {
 		return f
 	}
 	if l.state == nil {
-		l.state = &limiterState{voice: voice{ssrc: l.ssrc, language: l.language, heard: now}, timestamp: f.Timestamp - frameSamples}
+		l.state = &limiterState{ssrc: l.ssrc, language: l.language, heard: now, timestamp: f.Timestamp - frameSamples}
 		if l.state.out = l.group.earlier(&l.state.voice); f.Recent != 0 {
 			l.state.out.assume(powers[f.Recent], powers[f.Loudness])
 		}

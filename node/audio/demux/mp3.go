@@ -54,7 +54,7 @@ func parseFrame(b []byte) frame {
 		return frame{size, frameFormat{rate: int(b[2]), unsupported: "an AAC file"}}
 	}
 	version, layer := b[1]>>3&3, 4-b[1]>>1&3
-	f := frame{frameFormat: frameFormat{rate: [4]int{44100, 48000, 32000}[b[2]>>2&3], channels: 2, samples: 1152}}
+	f := frame{rate: [4]int{44100, 48000, 32000}[b[2]>>2&3], channels: 2, samples: 1152}
 	if version == 1 || layer != 2 && layer != 3 || f.rate == 0 || b[3]&3 == 2 {
 		return frame{}
 	}

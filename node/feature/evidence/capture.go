@@ -102,7 +102,7 @@ func (s *service) holders(state *room.State, report string) []rotunda.NodeID {
 // capture stores the evidence of a report on this node.
 func (s *service) capture(ctx context.Context, q query) (err error) {
 	o := q.Keep
-	c := capture{record: record{Report: q.Report, Room: q.Room, User: o.User, At: s.host.Mesh.Now()}}
+	c := capture{Report: q.Report, Room: q.Room, User: o.User, At: s.host.Mesh.Now()}
 	if o.Audio {
 		audio, err := s.host.Rooms.LastWords(q.Room, o.User)
 		if err != nil {

@@ -26,7 +26,7 @@ func newStore(t *testing.T, dir string, hasSpace bool) *store {
 func reportAt(report string, user rotunda.UserID, after time.Duration) capture {
 	at := start.Add(after)
 	return capture{
-		record: record{Report: report, Room: "tides", User: user, At: at}, snapshot: []byte(user), ogg: fmt.Append(nil, report, at),
+		Report: report, Room: "tides", User: user, At: at, snapshot: []byte(user), ogg: fmt.Append(nil, report, at),
 		clip: clip{At: at, From: at.Add(-time.Minute), Until: at},
 	}
 }

@@ -71,7 +71,7 @@ func (sv *service) addOrigin(s *room.State, weaker *origin) (_ *origin, added bo
 		weaker.stop()
 		delete(sv.origins, weaker.id)
 	}
-	o := &origin{sources: sources{service: sv, id: s.ID}, used: time.Now(), state: s}
+	o := &origin{service: sv, id: s.ID, used: time.Now(), state: s}
 	o.life, o.stop = context.WithCancel(sv.life)
 	sv.origins[s.ID] = o
 	return o, true

@@ -150,7 +150,7 @@ func (c *collector) serveReport(context.Context, struct{}) (peerReport, error) {
 
 func (c *collector) ownReport() peerReport {
 	status := c.host.Node.Status()
-	r := peerReport{NodeReport: overview.NodeReport{Started: status.Began.UTC(), Links: c.measure(time.Now(), c.host.Mesh.Links())}}
+	r := peerReport{Started: status.Began.UTC(), Links: c.measure(time.Now(), c.host.Mesh.Links())}
 	r.Dependencies, r.Problems, r.Warnings = status.Dependencies, status.Problems, problem.Texts(status.Problems)
 	r.Joins, r.Ended = c.joins.lastHour(time.Now()), status.Ended
 	if listening, ok := feature.Find[feature.Listening](c.host.Features); ok {

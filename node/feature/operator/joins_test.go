@@ -17,7 +17,7 @@ func TestFailedJoinsAreShownForAnHour(t *testing.T) {
 		m.Joins.With("ok").Add(35)
 		m.Joins.With("failed").Add(169)
 		time.Sleep(59 * time.Minute)
-		mesh := overview.MeshOverview{Nodes: []overview.NodeOverview{{ID: "fra-2", NodeReport: overview.NodeReport{Joins: h.lastHour(time.Now())}}}}
+		mesh := overview.MeshOverview{Nodes: []overview.NodeOverview{{ID: "fra-2", Joins: h.lastHour(time.Now())}}}
 		mesh.Diagnose(overview.Backlog{})
 		const want = "On fra-2, 169 of 204 joins failed."
 		if r := mesh.Recent; len(r) != 1 || r[0].Text != want || !r[0].Until.Equal(began.Add(joinSampleEvery)) {

@@ -36,7 +36,7 @@ func (n *Notifier) Followers(ctx context.Context, u rotunda.UserID) (Followers, 
 	defer cancel()
 	c, _ := n.counts.Get(u)
 	if now := n.cfg.Now(); now.Sub(c.began) >= countTTL {
-		c = followerCount{Followers: Followers{Incomplete: true}, began: now}
+		c = followerCount{Incomplete: true, began: now}
 	}
 	for i := 0; i < countScansMax && c.Incomplete; i++ {
 		rows, err := n.cfg.Table.Scan(ctx, followerPrefix(u), c.cursor, eventlog.ScanMax)

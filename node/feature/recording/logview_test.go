@@ -43,7 +43,7 @@ func startLoggedNode(t *testing.T, events *eventlog.Memory, dir string) *loggedN
 	c, _ := apitest.Start(t, control.Config{Log: eventlog.RoomsOnly(events), Node: "n1"}, events)
 	n.log = logView{node: "n1", control: c, keep: room.Retention{Period: time.Hour}, now: time.Now, tasks: tasks.New(), logger: logger}
 	n.log.horizon = func() expiry.Horizon {
-		return expiry.Horizon{Time: time.Now().Add(-time.Minute), Retention: expiry.Retention{Replays: n.log.keep}}
+		return expiry.Horizon{Time: time.Now().Add(-time.Minute), Replays: n.log.keep}
 	}
 	n.log.forgotten = func(u rotunda.UserID) (at, latest time.Time) {
 		n.forgotten.Range(func(user, when any) bool {

@@ -84,7 +84,7 @@ func (p *previews) load(ctx context.Context, id rotunda.RoomID) cachedReplay {
 	}
 	return cachedReplay{
 		final: err == nil && index.Complete, timeline: store.Index{Began: index.Began, Length: index.Length, Skips: index.Skips},
-		Replay: preview.Replay{Playable: true, Length: index.Length},
+		Playable: true, Length: index.Length,
 	}
 }
 

@@ -175,7 +175,7 @@ func TestRecordingFiles(t *testing.T) {
 func TestChaptersAccountForSkips(t *testing.T) {
 	began := time.Unix(1e9, 0)
 	skips := []store.Skip{{At: 10 * time.Second, Length: 180 * time.Second}, {At: 40 * time.Second, Length: time.Minute}}
-	index := RecordedIndex{Index: store.Index{Began: began, Length: time.Minute, Skips: skips}}
+	index := RecordedIndex{Began: began, Length: time.Minute, Skips: skips}
 	var all []room.Chapter
 	for _, s := range []time.Duration{-5, 5, 50, 100, 200, 290, 400} {
 		all = append(all, room.Chapter{At: began.Add(s * time.Second), Title: fmt.Sprint(int(s))})

@@ -37,15 +37,15 @@ func (s *fakeRecordings) Export(_ context.Context, _ *room.State, _ string, form
 		return RecordedFile{}, "", store.ErrNone
 	}
 	f, err := os.Open(s.file)
-	return RecordedFile{CachedFile: store.CachedFile{File: f, ETag: "abc", Complete: true}}, "Ebbe & Flüt" + string(format), err
+	return RecordedFile{File: f, ETag: "abc", Complete: true}, "Ebbe & Flüt" + string(format), err
 }
 
 func (s *fakeRecordings) HasMP3(context.Context, *room.State, string) bool { return false }
 
 func (s *fakeRecordings) Index(context.Context, rotunda.RoomID, string) (RecordedIndex, error) {
-	return RecordedIndex{Index: store.Index{Began: s.began, Skips: s.skips, Length: time.Minute, Turns: []store.Turn{
+	return RecordedIndex{Began: s.began, Skips: s.skips, Length: time.Minute, Turns: []store.Turn{
 		{SSRC: s.ada, From: time.Second, Until: 2500 * time.Millisecond}, {SSRC: s.ada + 1, Until: time.Second},
-	}}}, nil
+	}}, nil
 }
 
 func (s *fakeRecordings) Speakers(context.Context, rotunda.RoomID) (map[rotunda.SSRC]string, error) {

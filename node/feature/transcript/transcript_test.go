@@ -48,7 +48,7 @@ func start(t *testing.T) *fixture {
 		rooms := control.New(control.Config{Log: log, Node: id, PruneRows: func(ctx context.Context, state *room.State) error { return s.Prune(ctx, state) }})
 		s = New(Config{
 			Horizon: func() expiry.Horizon {
-				return expiry.Horizon{Time: time.Now().Add(-time.Hour), Retention: expiry.Retention{Replays: room.Retention{Period: testKeep}}}
+				return expiry.Horizon{Time: time.Now().Add(-time.Hour), Replays: room.Retention{Period: testKeep}}
 			},
 			Rooms: rooms, Table: func(rotunda.RoomID) eventlog.Table { return f }, Keep: room.Retention{Period: testKeep},
 			Space: func() eventlog.Space { return eventlog.Space{Used: f.logSize.Load(), Quota: 100} },

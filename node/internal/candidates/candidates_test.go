@@ -17,7 +17,7 @@ import (
 // TestOfferedAddresses checks the ICE candidates of the media port.
 func TestOfferedAddresses(t *testing.T) {
 	list := func(s string) (all []netip.Addr) {
-		for _, a := range strings.Fields(s) {
+		for a := range strings.FieldsSeq(s) {
 			all = append(all, netip.MustParseAddr(a))
 		}
 		return all

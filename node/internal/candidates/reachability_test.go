@@ -39,10 +39,10 @@ func TestReach(t *testing.T) {
 				cfg.TURN.URLs = []string{"turn:relay.test"}
 			}
 			r := NewReachability(memnet.New(memnet.Config{}).AddHost("node.test", netip.MustParseAddr(c.named)), cfg)
-			for _, client := range strings.Fields(c.connected) {
+			for client := range strings.FieldsSeq(c.connected) {
 				r.Record(client, true)
 			}
-			for _, client := range strings.Fields(c.failed) {
+			for client := range strings.FieldsSeq(c.failed) {
 				r.Record(client, false)
 			}
 			offered, err := advertised(strings.Fields(c.offered), 8081)

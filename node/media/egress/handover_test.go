@@ -35,7 +35,7 @@ func TestHandover(t *testing.T) {
 		sent := map[string]int{}
 		for i, tick := range strings.Split(c.in, ",") {
 			now, passed := time.Unix(1, 0).Add(time.Duration(i)*rotunda.FrameDuration), ""
-			for _, text := range strings.Fields(tick) {
+			for text := range strings.FieldsSeq(tick) {
 				f := rotunda.Frame{Payload: fmt.Appendf(nil, "%8c", text[1])}
 				if text[1] == 'p' {
 					f.Level = pauseLevel

@@ -125,7 +125,7 @@ func TestSpeechCrossesABadPath(t *testing.T) {
 		speaker := meshtest.SpeakFile(t, ada, room, wav.Bytes())
 		far.Guest("bob").Listen(room)
 		time.Sleep(10 * time.Second) // the link measures the loss
-		cyd := far.Guest("cyd").ListenWith(room, participant.ListenOptions{Placement: participant.Placement{Pin: true}})
+		cyd := far.Guest("cyd").ListenWith(room, participant.ListenOptions{Pin: true})
 		noError(t, speaker.Wait())
 		s := cyd.Stop()
 		if s.Expected < 2000 || 1000*(s.Missing+s.Late) > s.Expected || near.LinkTo(far).Disturbed().Late < 10 {

@@ -89,7 +89,7 @@ func TestClientsMoveToTheNearestNode(t *testing.T) {
 		room := ada.CreateRoom()
 		speaker := ada.SpeakWithFailover(room, 440)
 		moving := near.Guest("bob").At(far).ListenWithFailover(room)
-		pinned := near.Guest("cyd").At(far).ListenWith(room, participant.ListenOptions{Placement: participant.Placement{Pin: true}})
+		pinned := near.Guest("cyd").At(far).ListenWith(room, participant.ListenOptions{Pin: true})
 		m.Await("both clients have moved", func() bool {
 			return moving.Logged("msg=listening") == 2 && speaker.Logged("msg=speaking") == 2 && near.Metric(`rotunda_moves_total{reason="nearer"}`) == 2
 		})

@@ -41,7 +41,7 @@ func TestOutageOfTheOnlyNodeIsAGap(t *testing.T) {
 			ada := n.Guest("ada")
 			id := ada.CreateRoom()
 			ada.Expect(http.StatusOK, "POST", api.RoomPath(id, "/recording"), "")
-			ada.SpeakWith(id, participant.SpeakOptions{Source: ada.ToneFile(440), Placement: participant.Placement{Pin: true, RetryFor: 5 * time.Minute}})
+			ada.SpeakWith(id, participant.SpeakOptions{Source: ada.ToneFile(440), Pin: true, RetryFor: 5 * time.Minute})
 			time.Sleep(6 * time.Second)
 
 			from, repair := time.Now(), func() { n = m.Restart(n) }
@@ -137,7 +137,7 @@ func TestHealthyRoomHasNoGaps(t *testing.T) {
 				if kind == "scheduled" {
 					ada.Expect(http.StatusOK, "PUT", api.RoomPath(id, "/backstage"), "")
 				}
-				speaker := ada.SpeakWith(id, participant.SpeakOptions{Source: ada.ToneFile(440), Placement: participant.Placement{RetryFor: time.Minute}})
+				speaker := ada.SpeakWith(id, participant.SpeakOptions{Source: ada.ToneFile(440), RetryFor: time.Minute})
 				if time.Sleep(6 * time.Second); kind == "scheduled" {
 					ada.Expect(http.StatusOK, "POST", api.RoomPath(id, "/start"), "")
 				}
@@ -175,7 +175,7 @@ func TestDecisionsLeaveNoGaps(t *testing.T) {
 			bob.JoinStage(id, ada)
 			far := bob.At(m.Nth(i))
 			far.Expect(http.StatusOK, "PUT", api.RoomPath(id, "/recording/agreement"), "")
-			speaker := far.SpeakWith(id, participant.SpeakOptions{Source: far.ToneFile(440), Placement: participant.Placement{Pin: true}})
+			speaker := far.SpeakWith(id, participant.SpeakOptions{Source: far.ToneFile(440), Pin: true})
 			go func() {
 				for wait.Sleep(t.Context(), 700*time.Millisecond) {
 					far.Uplink().Interrupt(90 * time.Millisecond)

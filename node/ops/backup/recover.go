@@ -38,7 +38,7 @@ func OpenLog(ctx context.Context, a About, logger *slog.Logger, open func() (*et
 			return nil, err
 		}
 	}
-	s := &Staged{contents: contents{About: a}, dir: filepath.Join(a.Data, stagingDir), sameMesh: true, sameNode: true}
+	s := &Staged{About: a, dir: filepath.Join(a.Data, stagingDir), sameMesh: true, sameNode: true}
 	s.copies.AddLocal(ctx, a.Data, nil)
 	s.gatherDisk(ctx)
 	if s.copies.Log == nil || !s.copies.Log.Seen.Covers(want) {

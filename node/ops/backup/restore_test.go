@@ -203,7 +203,7 @@ func TestRestoreKeepsARevertedFile(t *testing.T) {
 // Neither file is damaged, although only its earlier version is valid JSON.
 func TestNewerFileNeedNotBeJSON(t *testing.T) {
 	for _, c := range []struct{ name, old, next string }{{"/etc/node.yaml", "{}", "region: eu"}, {"/etc/secret", "1234", "rotated"}} {
-		s := &Staged{contents: contents{archive: new(Reader), files: map[string]file{c.name: {[]byte(c.old), time.Unix(1, 0)}}}}
+		s := &Staged{archive: new(Reader), files: map[string]file{c.name: {[]byte(c.old), time.Unix(1, 0)}}}
 		if s.takeNewer(c.name, file{[]byte(c.next), time.Unix(2, 0)}); string(s.files[c.name].data) != c.next {
 			t.Errorf("%s has %q, want %q", c.name, s.files[c.name].data, c.next)
 		}

@@ -137,7 +137,7 @@ var errRevokedBefore = errors.New("already revoked")
 // Revoke revokes the token with the given ID. Revoking a token twice is not an error.
 func (t *Tokens) Revoke(ctx context.Context, id string, now time.Time) error {
 	id = strings.ToLower(strings.TrimSpace(id))
-	err := t.append(ctx, record{Info: Info{ID: id, Revoked: now}}, func(s *records) error {
+	err := t.append(ctx, record{ID: id, Revoked: now}, func(s *records) error {
 		switch r, ok := s.byID[id]; {
 		case !ok:
 			return ErrUnknownToken
@@ -154,7 +154,7 @@ func (t *Tokens) Revoke(ctx context.Context, id string, now time.Time) error {
 
 // use records that a node with the given key has used an invitation. It fails if another has.
 func (t *Tokens) use(ctx context.Context, id string, node rotunda.NodeID, key string) error {
-	return t.append(ctx, record{Info: Info{ID: id, Node: node}, Key: key}, func(s *records) error {
+	return t.append(ctx, record{ID: id, Node: node, Key: key}, func(s *records) error {
 		switch r := s.byID[id]; {
 		case !r.Revoked.IsZero():
 			return refuse(http.StatusGone, errors.New("the invitation was revoked"))

@@ -27,7 +27,7 @@ func TestSampleHasTheCountedUsers(t *testing.T) {
 	r := roomWithFollowers(0, 0)
 	r.Attend(live.Attendee{User: "g_1", Name: "Eve"})
 	sessions := playing("ada", "bob")
-	sessions.Readers = []Reader{{Named: presence.Named{User: "cyd"}, Counted: true}, {Named: presence.Named{User: "dan"}}}
+	sessions.Readers = []Reader{{User: "cyd", Counted: true}, {User: "dan"}}
 	own, _ := r.summarize(time.Now(), sessions)
 	var users []rotunda.UserID
 	for _, p := range own.Roster {

@@ -81,7 +81,7 @@ type recorder struct {
 }
 
 func (w *world) record(f audiosocket.Format, from Source) *recorder {
-	r := &recorder{Output: Output{Format: f}}
+	r := &recorder{Format: f}
 	r.Sink = func(c *audiosocket.Chunk) { r.chunks = append(r.chunks, c) }
 	w.Route(w.now, &r.Output, from)
 	return r

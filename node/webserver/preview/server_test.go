@@ -6,6 +6,7 @@ import (
 	"image/png"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -32,9 +33,7 @@ func served(t *testing.T, rooms map[rotunda.RoomID]Preview) (*Server, http.Handl
 
 func get(h http.Handler, target string, header http.Header) (*http.Response, []byte) {
 	r := httptest.NewRequest("GET", target, nil)
-	for k, v := range header {
-		r.Header[k] = v
-	}
+	maps.Copy(r.Header, header)
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)
 	b, _ := io.ReadAll(w.Result().Body)

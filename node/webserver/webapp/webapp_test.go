@@ -3,6 +3,7 @@ package webapp
 import (
 	"compress/gzip"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -34,9 +35,7 @@ func bundle(t *testing.T) http.Handler {
 
 func get(h http.Handler, target string, header http.Header) *http.Response {
 	r := httptest.NewRequest("GET", target, nil)
-	for k, v := range header {
-		r.Header[k] = v
-	}
+	maps.Copy(r.Header, header)
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)
 	return w.Result()

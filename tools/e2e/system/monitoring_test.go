@@ -157,7 +157,7 @@ func inTmux(t *testing.T, m *e2e.Mesh, admin, room string) {
 	tmux("resize-window", "-t", "=top:", "-x", "140", "-y", "40")
 	large := shown("top", "140 columns", m.IDs[2], room, "VERSION")
 	keep(t, "top-140x40.txt", large)
-	for _, l := range strings.Split(small, "\n") {
+	for l := range strings.SplitSeq(small, "\n") {
 		if len([]rune(l)) > 80 {
 			t.Errorf("%q is wider than the screen", l)
 		}

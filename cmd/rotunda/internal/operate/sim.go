@@ -25,7 +25,7 @@ type simOptions struct {
 }
 
 func newSim(t *cli.Terminal) *cobra.Command {
-	o := simOptions{Config: sim.Config{Faults: true}}
+	o := simOptions{Faults: true}
 	c := &cobra.Command{
 		Use:   "sim",
 		Short: "Check invariants in simulated meshes with injected faults",

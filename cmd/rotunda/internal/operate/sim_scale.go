@@ -16,7 +16,7 @@ import (
 )
 
 func newSimScale(t *cli.Terminal) *cobra.Command {
-	o := scaleOptions{Config: sim.Config{Nodes: 2000, Regions: sim.RegionsMax, Listeners: 1_000_000}}
+	o := scaleOptions{Nodes: 2000, Regions: sim.RegionsMax, Listeners: 1_000_000}
 	c := &cobra.Command{
 		Use:   "scale",
 		Short: "Simulate and measure one very large room",

@@ -74,11 +74,10 @@ func (c *child) stop() {
 
 // how says in a few words how the process ended.
 func (c *child) how() string {
-	var exit *exec.ExitError
 	if c.err == nil {
 		return "exited"
 	}
-	if errors.As(c.err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](c.err); ok {
 		if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
 			return "was terminated by signal " + status.Signal().String()
 		}

@@ -89,7 +89,7 @@ func NewCutter(now time.Time, age time.Duration, since time.Time, earlier []egre
 func (c *Cutter) Push(now time.Time, p *egress.Packet) { c.timeline.Push(now, p) }
 
 func (c *Cutter) write(payload []byte, ticks int, from *egress.Packet) {
-	f := frame{Sample: mp4.Sample{Payload: bytes.Clone(payload), Ticks: ticks}}
+	f := frame{Payload: bytes.Clone(payload), Ticks: ticks}
 	switch {
 	case from != nil:
 		f.level, f.sources = from.Level, from.Sources
@@ -139,7 +139,7 @@ type Audio struct {
 
 // Silent returns a segment of digital silence.
 func Silent(number int64) Audio {
-	silence := frame{Sample: mp4.Sample{Payload: playout.Silence, Ticks: rotunda.FrameTicks}}
+	silence := frame{Payload: playout.Silence, Ticks: rotunda.FrameTicks}
 	return Audio{Number: number, start: number * segmentTicks, frames: slices.Repeat([]frame{silence}, int(segmentTicks/rotunda.FrameTicks))}
 }
 
@@ -148,7 +148,7 @@ func (a Audio) Withdraw(speaker rotunda.SSRC) {
 	for i, f := range a.frames {
 		for s := range f.sources.Len() {
 			if f.sources.At(s) == speaker {
-				a.frames[i] = frame{Sample: mp4.Sample{Payload: playout.Silence, Ticks: f.Ticks}}
+				a.frames[i] = frame{Payload: playout.Silence, Ticks: f.Ticks}
 			}
 		}
 	}

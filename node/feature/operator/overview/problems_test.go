@@ -16,8 +16,8 @@ var now = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 func healthy() *MeshOverview {
 	m := &MeshOverview{At: now, Node: "a-1", Log: LogOverview{Available: true}}
 	for _, id := range []string{"a-1", "a-2", "b-1", "c-1"} {
-		n := NodeOverview{ID: rotunda.NodeID(id), Region: rotunda.Region(id[:1]), State: rotunda.Alive, Answer: Answered}
-		n.Certificates = []NodeCertificate{{Kind: "node", Issued: now.AddDate(0, -1, 0), Expires: now.AddDate(1, 0, 0), WarnFrom: now.AddDate(0, 11, 0)}}
+		n := NodeOverview{ID: rotunda.NodeID(id), Region: rotunda.Region(id[:1]), State: rotunda.Alive, Answer: Answered,
+			Certificates: []NodeCertificate{{Kind: "node", Issued: now.AddDate(0, -1, 0), Expires: now.AddDate(1, 0, 0), WarnFrom: now.AddDate(0, 11, 0)}}}
 		if m.Nodes = append(m.Nodes, n); id != "a-2" {
 			m.Log.Members = append(m.Log.Members, LogMember{Name: id, Answers: true})
 		}

@@ -202,7 +202,7 @@ func TestOneAddressCountsForTwoListeners(t *testing.T) {
 func TestAFloodDoesNotEvictOtherSessions(t *testing.T) {
 	var s Store
 	entry := func(address uint64, age time.Duration, problems int) *Entry {
-		return &Entry{Visit: Visit{Stay: NodeStay{Until: now.Add(-age)}, Problems: make([]SessionProblem, problems)}, Address: address}
+		return &Entry{Stay: NodeStay{Until: now.Add(-age)}, Problems: make([]SessionProblem, problems), Address: address}
 	}
 	s.Put("good", entry(1, time.Hour, 0))
 	s.Put("bad", entry(2, 2*time.Hour, 1))

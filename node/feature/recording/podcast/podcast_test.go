@@ -16,10 +16,8 @@ func TestFeed(t *testing.T) {
 	var b bytes.Buffer
 	err := Write(&b, "https://fra-1.example.org", Show{Host: "g_ada", Name: "Ada & <friends>", Language: "de", Category: "Arts", Episodes: []Episode{{
 		Room: "k3v9q7m2x4ab", Language: "de", Description: "<script>\nA & B", File: "2026-03-04-ebb-flow-k3v9q7m2x4ab.opus", Type: "audio/ogg", Size: 1234,
-		Tags: Tags{
-			Title: "Ebb < flow", Date: time.Date(2026, 3, 4, 5, 6, 7, 0, time.FixedZone("", 3600)), Length: 3723500 * time.Millisecond,
-			Chapters: []Chapter{{0, "Welcome"}, {3661 * time.Second, `"The moon"`}},
-		},
+		Title: "Ebb < flow", Date: time.Date(2026, 3, 4, 5, 6, 7, 0, time.FixedZone("", 3600)), Length: 3723500 * time.Millisecond,
+		Chapters: []Chapter{{0, "Welcome"}, {3661 * time.Second, `"The moon"`}},
 	}}})
 	if err != nil {
 		t.Fatal(err)

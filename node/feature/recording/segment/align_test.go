@@ -44,7 +44,7 @@ func (s sender) sources() (all []Source) {
 	}
 	slices.SortStableFunc(packets, func(a, b Packet) int { return int(a.Origin - b.Origin) })
 	for part := range slices.Chunk(packets, 3000) {
-		all = append(all, Source{Track: Track{SSRC: 1, Epoch: s.epoch}, Begun: part[0].Origin, Read: func() ([]Packet, error) { return part, nil }})
+		all = append(all, Source{SSRC: 1, Epoch: s.epoch, Begun: part[0].Origin, Read: func() ([]Packet, error) { return part, nil }})
 	}
 	return all
 }

@@ -40,7 +40,7 @@ func tone(t testing.TB, hertz float64, from, length time.Duration) []segment.Pac
 }
 
 func sourceOf(ssrc rotunda.SSRC, epoch rotunda.Epoch, packets []segment.Packet) segment.Source {
-	return segment.Source{Track: segment.Track{SSRC: ssrc, Epoch: epoch}, Begun: packets[0].Origin, Read: func() ([]segment.Packet, error) { return packets, nil }}
+	return segment.Source{SSRC: ssrc, Epoch: epoch, Begun: packets[0].Origin, Read: func() ([]segment.Packet, error) { return packets, nil }}
 }
 
 // play mixes and joins all spans, and returns the number of unreadable sources.

@@ -102,7 +102,7 @@ func (t *Recorder) backfill(now time.Time, q backfillRequest) BackfillResponse {
 			continue
 		}
 		if last = slot; v == nil || !v.fits(origin) {
-			v = &openSegment{segmentInfo: segmentInfo{Track: segment.Track{SSRC: q.SSRC, Epoch: segment.Backfill}, Begun: origin}, since: now, last: now}
+			v = &openSegment{SSRC: q.SSRC, Epoch: segment.Backfill, Begun: origin, since: now, last: now}
 			t.closing = append(t.closing, v)
 		}
 		v.block.Add(&segment.Packet{

@@ -144,7 +144,7 @@ func TestOneUserOnTheFloorAndInTwoChannels(t *testing.T) {
 }
 
 func TestFloorSegmentsKeepTheirEncoding(t *testing.T) {
-	p := segmentInfo{Track: segment.Track{SSRC: 1, Epoch: 2}, Begun: 3, Size: 4}
+	p := segmentInfo{SSRC: 1, Epoch: 2, Begun: 3, Size: 4}
 	b, err := json.Marshal(p)
 	must(t, err)
 	got := fmt.Sprintf("%v %s %s", p, b, object{"r", "n", state{Withdrawn: times{1: 5}}.generation(p), p}.key())

@@ -5,14 +5,13 @@ import (
 	"testing"
 
 	"rotunda"
-	"rotunda/node/feature/recording/segment"
 )
 
 func TestAssess(t *testing.T) {
 	type nodes = []rotunda.NodeID
 	type covers = map[rotunda.NodeID]string
 	holder := func(size int64, c covers) listing {
-		return listing{Segments: []segmentInfo{{Track: segment.Track{SSRC: 1}, Size: size}}, State: state{Covers: c}}
+		return listing{Segments: []segmentInfo{{SSRC: 1, Size: size}}, State: state{Covers: c}}
 	}
 	pair := func(a, b listing) map[rotunda.NodeID]listing { return map[rotunda.NodeID]listing{"a": a, "b": b} }
 	uploaded := func(size int64) bucketListing {

@@ -30,7 +30,7 @@ func storedAs(epoch rotunda.Epoch, seq, first, end int) segment.Source {
 	for n := first; n < end; n++ {
 		packets = append(packets, segment.Packet{Seq: rotunda.Seq(seq + n - first), Origin: frames(n, n).From})
 	}
-	return segment.Source{Track: segment.Track{SSRC: 1, Epoch: epoch}, Read: func() ([]segment.Packet, error) { return packets, nil }}
+	return segment.Source{SSRC: 1, Epoch: epoch, Read: func() ([]segment.Packet, error) { return packets, nil }}
 }
 
 // stored is like storedAs for the speaker's first session, which began with the room.

@@ -281,7 +281,7 @@ func TestWithdrawalReachesAudioThatBypassesTheDisk(t *testing.T) {
 
 // Earlier releases stored premixes without the names of their speakers.
 func TestAnyWithdrawalExcludesAnUnlabeledPremix(t *testing.T) {
-	premix := segmentInfo{Track: segment.Track{SSRC: premixSSRC}, Begun: began.UnixMicro()}
+	premix := segmentInfo{SSRC: premixSSRC, Begun: began.UnixMicro()}
 	if withdrawn := (state{Withdrawn: times{7: began.Add(time.Hour).UnixMicro()}}); !withdrawn.excludes(premix, state{}) {
 		t.Error("the premix stays valid")
 	}

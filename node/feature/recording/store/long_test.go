@@ -19,7 +19,7 @@ func TestListingOfAMonth(t *testing.T) {
 	t.Parallel()
 	want := listing{Open: true}
 	for i := range int64(2 * 30 * 24 * 60) {
-		want.Segments = append(want.Segments, segmentInfo{Track: segment.Track{SSRC: math.MaxUint32, Epoch: math.MaxUint32}, Begun: math.MinInt64 + i, Size: 1 << 40})
+		want.Segments = append(want.Segments, segmentInfo{SSRC: math.MaxUint32, Epoch: math.MaxUint32, Begun: math.MinInt64 + i, Size: 1 << 40})
 	}
 	sv := &surveyor{cfg: &Config{Call: func(_ context.Context, _ rotunda.NodeID, message []byte) ([]byte, error) {
 		var q request
@@ -46,7 +46,7 @@ func TestLongRecordingIsScannedLessOften(t *testing.T) {
 	s, now := c.stores["a"], time.Now().Add(time.Hour)
 	const evicted = 2500
 	for i := range int64(evicted) {
-		must(t, os.WriteFile(s.disk.path(testRoom, segmentInfo{Track: segment.Track{SSRC: 1}, Begun: i})+receiptInfix+"1-"+s.cfg.bucketID(), nil, 0o600))
+		must(t, os.WriteFile(s.disk.path(testRoom, segmentInfo{SSRC: 1, Begun: i})+receiptInfix+"1-"+s.cfg.bucketID(), nil, 0o600))
 	}
 	uploads := func(after time.Duration, live bool) bool {
 		if c.speak(1, "a"); live {

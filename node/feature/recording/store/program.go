@@ -55,7 +55,7 @@ func (r Room) plays(s segment.Source) bool {
 // premixName returns the identity of the segment that stores a mixed span. It contains the digest of the span's
 // packets, so a premix that lacks a packet or contains a withdrawn one is never used.
 func premixName(s segment.Span) segmentInfo {
-	return segmentInfo{Track: segment.Track{SSRC: premixSSRC, Epoch: rotunda.Epoch(s.Digest())}, Begun: s.From.Micros()}
+	return segmentInfo{SSRC: premixSSRC, Epoch: rotunda.Epoch(s.Digest()), Begun: s.From.Micros()}
 }
 
 // play sends the frames of the file to out, starting at from; 0 is the beginning. Breaks and initial silence are

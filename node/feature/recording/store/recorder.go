@@ -121,7 +121,7 @@ func (t *Recorder) add(now time.Time, id labeledTrack, p *segment.Packet) {
 		v = t.segments[id]
 	}
 	if v == nil || !v.fits(p.Origin) {
-		next := &openSegment{segmentInfo: segmentInfo{Track: id.Track, Label: id.label, Begun: p.Origin}, since: now}
+		next := &openSegment{Track: id.Track, Label: id.label, Begun: p.Origin, since: now}
 		if v != nil { // the clock was stepped forward, or the disk has stalled
 			t.closing, next.backlog = append(t.closing, v), v.backlog+v.block.Size()
 		}

@@ -198,7 +198,7 @@ func parseSegmentName(ssrc rotunda.SSRC, name string) (segmentInfo, bool) {
 	begun, label, _ := strings.Cut(begun, "_")
 	e, err1 := strconv.ParseUint(epoch, 10, 64)
 	at, err2 := strconv.ParseInt(begun, 10, 64)
-	p := segmentInfo{Track: segment.Track{SSRC: ssrc, Epoch: rotunda.Epoch(e)}, Begun: at}
+	p := segmentInfo{SSRC: ssrc, Epoch: rotunda.Epoch(e), Begun: at}
 	err3 := p.Label.UnmarshalText([]byte(label))
 	return p, errors.Join(err1, err2, err3) == nil && p.name() == name
 }

@@ -200,7 +200,7 @@ func TestFailedAppendIsContinued(t *testing.T) {
 	var writable *os.File
 	for n := range 150 {
 		s.addPacket(n, payload)
-		v := s.Recorder(testRoom).segments[labeledTrack{Track: segment.Track{SSRC: 1, Epoch: 1}}]
+		v := s.Recorder(testRoom).segments[labeledTrack{SSRC: 1, Epoch: 1}]
 		switch n {
 		case 50:
 			readOnly, err := os.Open(v.file.Name())
