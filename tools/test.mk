@@ -88,12 +88,23 @@ check: ## Check formatting, vet, and test the architecture and the changed Go pa
 	@$(TEST) -p 1 -short $(SKIP_LONG) ./internal/repocheck $(CHANGED)
 	@set -- $(filter $(RACED),$(CHANGED)); test $$# = 0 || $(RACE) -p 1 $(RACE_SHORT) "$$@"
 
-lint: bin/staticcheck $(WEB_PACKAGES) ## Run gofmt, go vet, staticcheck, and the web client's linters and type checker
+LINT_TAGS := -tags pocketsphinx,cost
+DEPLOY_TAGS := -tags containers,kubernetes
+# $(call fixed,ARGUMENTS) fails if `go fix` would change a file that was added after the first release. It leaves out the analyzer
+# stringsbuilder, which would make loops over a few words longer and no faster.
+fixed = files=$$($(GO) fix -diff -stringsbuilder=false $(1) | sed -n 's,^+++ $(CURDIR)/\(.*\) (new)$$,\1,p' | \
+  while read -r file; do git cat-file -e "97ac4c2:$$file" 2>/dev/null || echo "$$file"; done); \
+  test -z "$$files" || { echo "'go fix -stringsbuilder=false' would change:" $$files; exit 1; }
+
+lint: bin/staticcheck $(WEB_PACKAGES) ## Run gofmt, go vet, go fix, staticcheck, and the web client's linters and type checker
 	@unformatted=$$(gofmt -l $$(find . -name node_modules -prune -o -name '*.go' -print)); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
-	$(GO) vet -tags pocketsphinx,cost ./...
-	bin/staticcheck -tags pocketsphinx,cost ./...
+	$(GO) vet $(LINT_TAGS) ./...
+	bin/staticcheck $(LINT_TAGS) ./...
+	@$(call fixed,$(LINT_TAGS) ./...)
 	cd tools && $(GO) vet -tags drill ./... && ../bin/staticcheck ./...
-	cd tools/deploy && $(GO) vet -tags containers,kubernetes . && ../../bin/staticcheck -tags containers,kubernetes .
+	@cd tools || exit; $(call fixed,-tags drill ./...)
+	cd tools/deploy && $(GO) vet $(DEPLOY_TAGS) . && ../../bin/staticcheck $(DEPLOY_TAGS) .
+	@cd tools/deploy || exit; $(call fixed,$(DEPLOY_TAGS) .)
 	cd client/web && $(NPM) run --silent check
 
 bin/staticcheck: tools/go.mod
