@@ -1,5 +1,6 @@
-// Eleventy builds the manual into bin/site, and Pagefind then indexes it. Run `make site`.
+// Eleventy builds the manual and the contributors' guide into bin/site, and Pagefind then indexes them. Run `make site`.
 import { existsSync, readFileSync } from "node:fs";
+import { bookOf, books } from "./books.js";
 import { markdown } from "./markdown.js";
 import { collect, navigation } from "./pages.js";
 import { kind, output, relativeURL, root } from "./paths.js";
@@ -14,16 +15,20 @@ function searchWeight(/** @type {string} */ path) {
 
 export default function configure(/** @type {EleventyConfig} */ eleventy) {
   const { pages, paths } = collect();
-  const sections = navigation();
+  const navigations = new Map(books.map((book) => [book, navigation(book.index)]));
   const version = readFileSync(`${root}VERSION`, "utf8").trim();
 
   eleventy.setLibrary("md", markdown);
   for (const { text, ...page } of pages) {
     const { path } = page;
+    const book = bookOf(path);
+    const sections = navigations.get(book) ?? [];
     const sectionOf = (/** @type {string} */ target) => sections.find(({ items }) => items.some((item) => item.path === target));
     eleventy.addTemplate(`${output(path)}.md`, text, {
       ...page,
       version,
+      book,
+      otherBook: books.find((other) => other !== book),
       sections: sections.map(({ title, items }) => ({ title, items: items.map((item) => ({ ...item, file: item.path && output(item.path) })) })),
       openSection: (sectionOf(path) ?? sectionOf(path.replace(/\/[^/]*$/, "")) ?? sections[0])?.title,
       base: relativeURL(path, ".") || ".",

@@ -4,9 +4,9 @@ import hljs from "highlight.js";
 import MarkdownIt from "markdown-it";
 import { output, relativeURL, resolve } from "./paths.js";
 
-/** @typedef {ReturnType<MarkdownIt["parse"]>[number]} Token */
+/** @import { Token } from "markdown-it" */
 
-/** The environment of `parse` and `render` must contain the page's `path`. Each link token gets the path of its target as `meta`. */
+/** The environment of `parse` and `render` must contain the page's `path`. `linkTarget` reads the paths that links resolve to. */
 export const markdown = new MarkdownIt({ html: true, highlight });
 export const escape = markdown.utils.escapeHtml;
 
@@ -21,14 +21,20 @@ export function plainText(/** @type {Token[] | null | undefined} */ tokens) {
   return (tokens ?? []).map((token) => token.content).join("");
 }
 
+/** Returns the path in the repository that a link or image token points to, or nothing for any other token. */
+export function linkTarget(/** @type {Token} */ token) {
+  return typeof token.meta?.path === "string" ? token.meta.path : undefined;
+}
+
 markdown.core.ruler.push("links", ({ tokens, env }) => {
+  const from = String(env.path);
   for (const token of tokens.flatMap((block) => block.children ?? [])) {
     const attribute = token.type === "image" ? "src" : "href";
     const href = token.attrGet(attribute);
-    const target = href && resolve(env.path, href);
+    const target = href && resolve(from, String(href));
     if (!target) continue;
-    token.attrSet(attribute, relativeURL(env.path, output(target.path)) + target.hash);
-    token.meta = target.path;
+    token.attrSet(attribute, relativeURL(from, output(target.path)) + target.hash);
+    token.meta = { path: target.path };
   }
 });
 

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { posix } from "node:path";
-import { markdown, plainText } from "./markdown.js";
+import { linkTarget, markdown, plainText } from "./markdown.js";
 import { kind, resolve, root } from "./paths.js";
 
 /** @typedef {{ path: string, text: string, title: string, headings: { id: string, text: string }[] }} Page */
@@ -45,31 +45,32 @@ export function collect() {
     if (kind(path) === "asset") continue;
     const text = pageText(path);
     const tokens = markdown.parse(text, { path });
-    for (const token of tokens.flatMap((block) => block.children ?? [])) if (token.meta) paths.add(token.meta);
+    for (const target of tokens.flatMap((block) => block.children ?? []).map(linkTarget)) if (target) paths.add(target);
     const headings = (/** @type {string} */ tag) =>
       tokens.flatMap((token, i) =>
-        token.type === "heading_open" && token.tag === tag ? { id: token.attrGet("id") ?? "", text: plainText(tokens[i + 1]?.children) } : [],
+        token.type === "heading_open" && token.tag === tag ? { id: String(token.attrGet("id")), text: plainText(tokens[i + 1]?.children) } : [],
       );
     pages.push({ path, text, title: headings("h1")[0]?.text ?? path, headings: headings("h2") });
   }
   return { pages, paths };
 }
 
-/** Returns a section for each heading of docs/README.md, with the links below it. A paragraph that ends in a colon becomes a label. */
-export function navigation() {
+/** Returns a section for each heading of a book's index that has links below it. A paragraph that ends in a colon becomes a label. */
+export function navigation(/** @type {string} */ index) {
   /** @type {Section[]} */
   const sections = [];
-  const tokens = markdown.parse(pageText("docs"), { path: "docs" });
+  const tokens = markdown.parse(pageText(index), { path: index });
   for (const [i, { children, content }] of tokens.entries()) {
     if (!children) continue;
     if (tokens[i - 1]?.tag === "h2") sections.push({ title: plainText(children), items: [] });
     const items = sections.at(-1)?.items;
     if (content.endsWith(":")) items?.push({ text: plainText(children).slice(0, -1) });
     for (const [start, link] of children.entries()) {
-      if (link.type !== "link_open" || !link.meta) continue;
+      const path = linkTarget(link);
+      if (link.type !== "link_open" || !path) continue;
       const end = children.findIndex((token, j) => j > start && token.type === "link_close");
-      items?.push({ text: plainText(children.slice(start, end)).replace(/^./, (first) => first.toUpperCase()), path: link.meta });
+      items?.push({ text: plainText(children.slice(start, end)).replace(/^./, (first) => first.toUpperCase()), path });
     }
   }
-  return sections;
+  return sections.filter(({ items }) => items.length > 0);
 }

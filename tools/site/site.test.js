@@ -13,6 +13,8 @@ import { root } from "./paths.js";
 
 const screens = { phone: { width: 360, height: 780 }, desktop: { width: 1280, height: 800 } };
 const searches = { echo: /use\/sound\./, backup: /operate\/upgrade-and-backup\./, OBS: /use\/obs-and-players\./, firewall: /operate\/(networks|cluster)\./ };
+const guidePages = /^(docs\/(internals|adr)\/|CONTRIBUTING\.|ARCHITECTURE\.|(client|control|node)\/)/;
+const result = ".pagefind-ui__result-inner > .pagefind-ui__result-title a";
 
 const files = readdirSync(`${root}bin/site`, { recursive: true, encoding: "utf8" });
 const serve = sirv(`${root}bin/site`, { maxAge: 3600 });
@@ -58,6 +60,52 @@ async function screenshot(/** @type {Page} */ page, /** @type {string} */ name) 
   }
 }
 
+/** Searches from the page `file`, and returns the URLs of the first results. */
+async function search(/** @type {Page} */ page, /** @type {string} */ file, /** @type {string} */ query) {
+  await page.goto(base + file);
+  await page.click("button.search");
+  await page.keyboard.sendCharacter(query);
+  await page.waitForFunction((selector) => document.querySelector(selector) && !document.querySelector(".pagefind-ui__loading"), {}, result);
+  return page.$$eval(result, (links) => links.map(({ href }) => href));
+}
+
+/** Returns the name of the current page's book, and the files in its menu. */
+async function shownBook(/** @type {Page} */ page) {
+  const urls = await page.$$eval("#site-menu details a", (links) => links.map(({ href }) => href));
+  return { name: await page.$eval(".book", ({ textContent }) => textContent), menu: urls.map((url) => url.replace(base, "")) };
+}
+
+test("the menu of each book has all of its pages, and none of the other book", () =>
+  inTab(screens.desktop, async (page) => {
+    const books = [
+      { name: "Manual", first: "index.html", chapters: /^docs\/(use|operate|develop|reference)\/(?!index)[\w-]+\.html$/ },
+      { name: "Contributors’ guide", first: "CONTRIBUTING.html", chapters: /^(docs\/internals\/(?!index)[\w-]+|ARCHITECTURE|client\/web\/DESIGN)\.html$/ },
+    ];
+    for (const { name, first, chapters } of books) {
+      await page.goto(base + first);
+      const shown = await shownBook(page);
+      assert.equal(shown.name, name);
+      const missing = files.filter((file) => chapters.test(file) && !shown.menu.includes(file));
+      const foreign = shown.menu.filter((file) => guidePages.test(file) !== guidePages.test(first));
+      assert.deepEqual({ missing, foreign }, { missing: [], foreign: [] });
+      for (const file of shown.menu.filter((other) => other.endsWith(".html"))) {
+        await page.goto(base + file);
+        assert.deepEqual(await shownBook(page), shown, `${file} shows another book`);
+      }
+    }
+  }));
+
+test("a search for a word in both books finds only pages of the current book", () =>
+  inTab(screens.desktop, async (page) => {
+    for (const query of ["loudness", "recording", "standby"]) {
+      for (const file of ["docs/use/host.html", "docs/adr/index.html"]) {
+        const found = (await search(page, file, query)).map((url) => url.replace(base, ""));
+        const foreign = found.filter((other) => guidePages.test(other) !== guidePages.test(file));
+        assert.deepEqual(foreign, [], `a search for ${query} in ${file}`);
+      }
+    }
+  }));
+
 test("every page fits both screens, and its links, images and diagrams work", () =>
   inTab(screens.desktop, async (page, problems) => {
     const targets = new Set(files.map((file) => base + file));
@@ -98,16 +146,27 @@ for (const [screen, size] of Object.entries(screens)) {
       await screenshot(page, `${screen}-page`);
     }));
 
+  test(`${screen}: the menu of each book leads to the other`, () =>
+    inTab(viewport, async (page) => {
+      await page.goto(`${base}docs/use/host.html`);
+      for (const { id, name, index } of [
+        { id: "guide", name: "Contributors’ guide", index: "docs/internals/index.html" },
+        { id: "manual", name: "Manual", index: "docs/index.html" },
+      ]) {
+        if (viewport.isMobile) await page.click("[popovertarget]");
+        await screenshot(page, `${screen}-menu-to-${id}`);
+        await Promise.all([page.waitForNavigation(), page.click(".other-book")]);
+        assert.equal(page.url(), base + index);
+        assert.equal((await shownBook(page)).name, name);
+        await screenshot(page, `${screen}-${id}`);
+      }
+    }));
+
   for (const [query, wanted] of Object.entries(searches)) {
     test(`${screen}: a search for ${query} has the right page among the first three`, (t) =>
       inTab(viewport, async (page) => {
-        await page.goto(`${base}docs/quickstart.html`);
-        await page.click("button.search");
-        await page.keyboard.sendCharacter(query);
-        const result = ".pagefind-ui__result-inner > .pagefind-ui__result-title a";
-        await page.waitForFunction((selector) => document.querySelector(selector) && !document.querySelector(".pagefind-ui__loading"), {}, result);
+        const urls = await search(page, "docs/quickstart.html", query);
         await screenshot(page, `${screen}-${query}`);
-        const urls = await page.$$eval(result, (links) => links.map(({ href }) => href));
         t.diagnostic(urls.join(" ").replaceAll(base, ""));
         const rank = urls.slice(0, 3).findIndex((url) => wanted.test(url));
         assert(rank >= 0, `none of the first three results matches ${wanted}`);

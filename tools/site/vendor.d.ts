@@ -7,7 +7,8 @@ interface EleventyConfig {
 }
 
 declare class PagefindUI {
-  constructor(options: { element: string; showImages: boolean; showSubResults: boolean; excerptLength: number });
+  constructor(options: { element: string; showImages: boolean; showSubResults: boolean; excerptLength: number; translations: Record<string, string> });
+  triggerFilters(filters: Record<string, string>): void;
 }
 
 declare const mermaid: { initialize(options: { theme: string }): void };

@@ -2,8 +2,16 @@ const dialog = document.querySelector("dialog");
 /** @type {PagefindUI | undefined} */
 let search;
 
+/** Creates a search field whose results come only from the current page's book. */
+function createSearch() {
+  const { book = "", placeholder = "" } = document.getElementById("site-search")?.dataset ?? {};
+  const field = new PagefindUI({ element: "#site-search", showImages: false, showSubResults: true, excerptLength: 16, translations: { placeholder } });
+  field.triggerFilters({ book });
+  return field;
+}
+
 function openSearch() {
-  search ??= new PagefindUI({ element: "#site-search", showImages: false, showSubResults: true, excerptLength: 16 });
+  search ??= createSearch();
   dialog?.showModal();
 }
 
