@@ -57,6 +57,9 @@ func Speak(ctx context.Context, o SpeakOptions) (err error) {
 		return err
 	}
 	p := &speaker{Client: c, room: o.At.Room, key: o.At.Key, placement: o.Placement, log: o.Log}
+	if o.At.Transport != nil {
+		p.signalling = &http.Client{Transport: o.At.Transport}
+	}
 	if p.room == "" {
 		var link string
 		if link, err = p.open(ctx, o); err != nil {
@@ -160,6 +163,7 @@ type speaker struct {
 	key  string // key of the room's speaker link; empty: none
 	log  *slog.Logger
 
+	signalling *http.Client // sends the WHIP requests; nil: each session has its own connections
 	placement  Placement
 	unrecorded bool // the room is being recorded without this speaker
 	audible    bool // the last view showed the speaker unmuted
@@ -270,7 +274,9 @@ func (p *speaker) publish(ctx context.Context, a attempt) (*rtc.Publisher, error
 	ctx, cancel := context.WithTimeout(ctx, a.within)
 	defer cancel()
 	whip := p.At(a.base).URL(withQuery(api.RoomPath(p.room, "/whip"), a.query))
-	pub, err := rtc.DialPublisher(ctx, rtc.ClientConfig{URL: whip, Token: p.Token(), Guard: p.Guard, Network: p.Network, Logger: p.log, MediaTimeout: a.media})
+	pub, err := rtc.DialPublisher(ctx, rtc.ClientConfig{
+		URL: whip, Token: p.Token(), HTTP: p.signalling, Guard: p.Guard, Network: p.Network, Logger: p.log, MediaTimeout: a.media,
+	})
 	if err != nil {
 		return nil, err
 	}
