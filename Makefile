@@ -20,8 +20,8 @@ build: ## Build bin/rotunda, a static binary that includes the web client
 	@test -e bin/rotunda || echo "Fetching and compiling about 800 Go packages. The first build takes one to five minutes."
 	$(GO) build -ldflags '$(LDFLAGS)' -o bin/rotunda ./cmd/rotunda
 
-run: build ## Start a mesh of three regions on this machine
-	bin/rotunda up $(UPFLAGS)
+run: build ## Start a mesh of three regions with a demonstration room; UPFLAGS=--demo=false leaves the room out
+	bin/rotunda up --demo $(UPFLAGS)
 
 WEB_PACKAGES := client/web/node_modules/.package-lock.json
 $(WEB_PACKAGES): client/web/package.json client/web/package-lock.json
@@ -30,7 +30,7 @@ $(WEB_PACKAGES): client/web/package.json client/web/package-lock.json
 	@touch $@
 
 DEV_BUNDLE := $(CURDIR)/bin/web-dev
-dev: $(WEB_PACKAGES) ## Like run, but rebuild the web client whenever a source file is saved
+dev: $(WEB_PACKAGES) ## Start a mesh, and rebuild the web client whenever a source file is saved
 	$(GO) build -ldflags '$(LDFLAGS) -X "rotunda/node/webserver/webapp.devDir=$(DEV_BUNDLE)"' -o bin/rotunda-dev ./cmd/rotunda
 	node client/web/dev.mjs '$(DEV_BUNDLE)' bin/rotunda-dev up $(UPFLAGS)
 

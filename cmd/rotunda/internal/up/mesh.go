@@ -1,6 +1,7 @@
 package up
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"rotunda"
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/cmd/rotunda/internal/keys"
+	"rotunda/control/auth/token"
 	"rotunda/internal/localsocket"
 	"rotunda/internal/sockets"
 	"rotunda/node/config"
@@ -142,6 +144,12 @@ func (m *LocalMesh) isEdge(i int) bool { return i >= m.cores() }
 
 func (m *LocalMesh) in(names ...string) string {
 	return filepath.Join(append([]string{m.folder}, names...)...)
+}
+
+// sign returns a token that the mesh accepts.
+func (m *LocalMesh) sign(c token.Claims) (string, error) {
+	c.ID = rand.Text()
+	return keys.SignToken(m.in("token.key"), c, keys.MaxTTL)
 }
 
 // ConfigFile is the configuration of node i.

@@ -3,7 +3,6 @@ package up
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -23,7 +22,6 @@ import (
 
 	"rotunda"
 	"rotunda/cmd/rotunda/internal/cli"
-	"rotunda/cmd/rotunda/internal/keys"
 	"rotunda/control/auth/token"
 	"rotunda/internal/sockets"
 )
@@ -32,6 +30,7 @@ type upOptions struct {
 	regions  []string
 	edges    []string
 	wan      bool
+	demo     bool
 	http     string
 	data     string
 	webhooks []string
@@ -50,6 +49,7 @@ automatically. If a node crashes or is killed, the others keep running. Ctrl-C s
 The output includes a link to the operator console, with a token that is valid for 30 days.
 
   rotunda up
+  rotunda up --demo   # also run a room with synthetic speakers, so that there is something to hear
   rotunda up --wan   # add realistic latency between regions
   rotunda up --regions eu-west --edges us-east,ap-south   # one core node and two edges
   rotunda up --regions us-east,eu-west --http 127.0.0.1:9000 --data ~/mesh
@@ -58,6 +58,9 @@ The output includes a link to the operator console, with a token that is valid f
 
 With one or two regions, the first node stores the control log. With three or four, the first three nodes
 replicate it and tolerate one failure. With five or more, the first five do and tolerate two.
+
+--demo creates a public room in which two synthetic speakers repeat a captioned conversation for six simulated
+listeners. It stops if you end the room or ban a speaker. With --data, it erases the demonstration room of the previous run.
 
 With --data, each node's configuration is in DIR/NODE/node.yaml. A file that you edit is never overwritten, but this
 command still sets the addresses, the ports and wan. Endpoints in ROTUNDA_WEBHOOKS and --webhook apply to all nodes and
@@ -72,6 +75,7 @@ The control log's own traffic is delayed only on Linux.`,
 	c.Flags().StringSliceVar(&o.regions, "regions", []string{"us-east", "eu-west", "ap-south"}, "regions to run a node in")
 	_ = c.RegisterFlagCompletionFunc("regions", completeRegions) // fails for a flag that does not exist
 	c.Flags().StringSliceVar(&o.edges, "edges", nil, "regions to run an additional edge in; a region may repeat")
+	c.Flags().BoolVar(&o.demo, "demo", false, "run a demonstration room with synthetic speakers and simulated listeners")
 	c.Flags().BoolVar(&o.wan, "wan", false, "simulate real latencies between the regions")
 	c.Flags().StringVar(&o.http, "http", "127.0.0.1:8080", "HTTP address of the first node; the others use the following ports (port 0 picks free ones)")
 	c.Flags().StringVar(&o.data, "data", "", "directory that keeps keys, certificates and rooms between runs (default: a temporary one)")
@@ -124,9 +128,8 @@ func up(ctx context.Context, t *cli.Terminal, o upOptions) error {
 	if err != nil {
 		return err
 	}
-	r := &runner{mesh: m, webhooks: hooks, log: t.Logger()}
-	operator := token.Claims{User: "operator", Name: "Operator", ID: rand.Text(), Operator: true}
-	if r.operatorToken, err = keys.SignToken(m.in("token.key"), operator, keys.MaxTTL); err != nil {
+	r := &runner{mesh: m, webhooks: hooks, demo: o.demo, log: t.Logger()}
+	if r.operatorToken, err = m.sign(token.Claims{User: "operator", Name: "Operator", Operator: true}); err != nil {
 		return err
 	}
 	delays, err := r.delays()
@@ -158,6 +161,7 @@ func up(ctx context.Context, t *cli.Terminal, o upOptions) error {
 type runner struct {
 	mesh     *LocalMesh
 	webhooks upWebhooks
+	demo     bool
 	log      *slog.Logger
 	children []*child // one for each node, in order; written before the goroutines that read it start
 
@@ -193,12 +197,19 @@ func (r *runner) run(ctx context.Context, t *cli.Terminal, began time.Time) erro
 	}
 	err := r.ready(ctx)
 	if err == nil {
-		r.tell(t, time.Since(began))
+		demoLink, stopDemo := "", func() {}
+		if r.demo {
+			demoLink, stopDemo = r.startDemo(ctx)
+		}
+		if ctx.Err() == nil {
+			r.tell(t, demoLink, time.Since(began))
+		}
 		select {
 		case <-ctx.Done():
 		case err := <-gone:
 			gone <- err
 		}
+		stopDemo() // before the nodes, which it needs to end its room
 	}
 	asked := ctx.Err() != nil
 	r.quiet.Store(asked)
@@ -308,7 +319,7 @@ func (r *runner) stop() {
 }
 
 // tell prints the mesh and what to do with it.
-func (r *runner) tell(t *cli.Terminal, took time.Duration) {
+func (r *runner) tell(t *cli.Terminal, demoLink string, took time.Duration) {
 	m := r.mesh
 	rows := [][]string{{"NODE", "REGION", "URL", "ADMIN", "PID"}}
 	for i, id := range m.ids {
@@ -341,6 +352,9 @@ Watch and moderate the mesh in the operator console:
 	fmt.Fprintln(t.Out, "Ctrl-C stops all nodes.")
 	if m.wan {
 		fmt.Fprintf(t.Out, "%s\n", farthest(m.regions))
+	}
+	if demoLink != "" {
+		fmt.Fprintf(t.Out, "\nListen to the demonstration room, which needs no microphone:\n\n  %s\n\n", demoLink)
 	}
 	fmt.Fprintf(t.Out, "ready in %.1fs\n", took.Seconds())
 }
