@@ -101,8 +101,8 @@ lint: bin/staticcheck $(WEB_PACKAGES) ## Run gofmt, go vet, go fix, staticcheck,
 	$(GO) vet $(LINT_TAGS) ./...
 	bin/staticcheck $(LINT_TAGS) ./...
 	@$(call fixed,$(LINT_TAGS) ./...)
-	cd tools && $(GO) vet -tags drill ./... && ../bin/staticcheck ./...
-	@cd tools || exit; $(call fixed,-tags drill ./...)
+	cd tools && $(GO) vet -tags drill,screens ./... && ../bin/staticcheck ./...
+	@cd tools || exit; $(call fixed,-tags drill,screens ./...)
 	cd tools/deploy && $(GO) vet $(DEPLOY_TAGS) . && ../../bin/staticcheck $(DEPLOY_TAGS) .
 	@cd tools/deploy || exit; $(call fixed,$(DEPLOY_TAGS) .)
 	cd client/web && $(NPM) run --silent check
@@ -216,10 +216,12 @@ test-timing: prepare-all ## Check the bounds on speed; use an idle machine
 # Each entry names an image of the manual and the screenshot that it is copied from. SCREENS selects the tests that take them.
 IMAGES := create:create-short host:host-with-queue-desktop-light room:two-speakers-desktop-light lobby:lobby-desktop-light \
   console:console-mesh-desktop-light embed:framed
-SCREENS ?= ^Test(PageScreens|ConsoleRooms|EmbeddedPlayer)$$
+SCREENS ?= ^Test(ReadmePicture|PageScreens|ConsoleRooms|EmbeddedPlayer)$$
 screens: prepare-all ## Update docs/images; SCREENS=. also saves every other screen in artefacts/e2e
-	export ROTUNDA_PICTURES=1; $(call e2e,page) -run '$(SCREENS)' -timeout 2h
+	@tools/prerequisites screens
+	export ROTUNDA_PICTURES=1; $(call e2e,page) -tags screens -run '$(SCREENS)' -timeout 2h
 	@set -e; for image in $(IMAGES); do cp artefacts/e2e/$${image#*:}.png docs/images/$${image%:*}.png; done
+	@cp artefacts/e2e/readme.webp docs/images
 
 # FUZZTIME counts executions, so that a slow machine tries as many inputs as a fast one.
 FUZZTIME ?= 40000x

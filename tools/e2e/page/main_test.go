@@ -66,9 +66,10 @@ var long = []string{
 
 // alone lists the tests of the noise filter's model, which a busy machine turns off, and of tab capture, which drops samples on one.
 // TestRecordAndReplay runs axe in speakers' pages. On a busy machine, that can block a page for so long that it mutes its user.
+// TestReadmePicture connects thousands of listeners.
 var alone = []string{
 	"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestNoiseFilterOnPhones", "TestKitchenShowInFirefox", "TestPagePlaysATab",
-	"TestRecordAndReplay",
+	"TestRecordAndReplay", "TestReadmePicture",
 }
 
 func TestMain(m *testing.M) {
