@@ -37,7 +37,8 @@ var (
 
 	pictureStage = []string{"Amara Obi", "Kenji Mori", "Lucía Vega", "Tom Berg"} // the first is the host
 	pictureNames = strings.Fields(`Aiko Alba Anil Arne Ayla Bao Bea Caio Cleo Dara Davi Eli Emre Esi Eva Femi Finn Gita Hana Hugo Ida Imani Inês Ivan Jae Jon
-		Juno Kai Kofi Lars Leila Lena Luca Malik Mei Mila Nia Nils Noor Olga Omar Oona Paulo Pia Rafa Ravi Rosa Sami Sana Sven Tariq Tess Theo Uma Vera Wei Yara Yuki Zara Zoe`)
+		Juno Kai Kofi Lars Leila Lena Luca Malik Mei Mila Nia Nils Noor
+		Olga Omar Oona Paulo Pia Rafa Ravi Rosa Sami Sana Sven Tariq Tess Theo Uma Vera Wei Yara Yuki Zara Zoe`)
 )
 
 // TestReadmePicture takes the README's picture of a large room on a desktop and a phone. The mesh, the speakers and the sessions of all
