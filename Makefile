@@ -103,7 +103,7 @@ soak: build ## Run one room for SOAKTIME and check for leaks
 year: build ## Compare a mesh with a year of data to one with a hundredth of it (25 minutes, 16 GiB of memory)
 	YEAR_BINARY='$(CURDIR)/bin/rotunda' $(GO) test ./control -vet=off -exec '$(CURDIR)/tools/apart-test' -run '^$$' -bench '^BenchmarkYear$$' -benchtime 1x -timeout 2h
 
-cost: ## Measure the CPU time of every route with more and more data (8 minutes); COSTFLAGS=-help lists the options
+cost: ## Measure the CPU time of every route with more and more data (10 to 20 minutes); COSTFLAGS=-help lists the options
 	cd node/meshtest/cost && $(GO) test -vet=off -tags cost -timeout 1h -count=1 -args $(COSTFLAGS)
 
 MUTES ?= 10000

@@ -26,7 +26,7 @@ var (
 	only       = flag.String("only", "", "measure only the rows that match this regular expression")
 	dimensions = flag.String("dimensions", "rooms,ended,series,bans,reports,hands,feeds,minutes,lines,limits", "the amounts to measure; + combines dimensions")
 	cold       = flag.Bool("cold", true, "also measure each script that only reads directly after a restart")
-	runs       = flag.Int("runs", 7, "the number of runs of each script, of which the fastest counts")
+	runs       = flag.Int("runs", 3, "the number of measured runs of each script in each round")
 )
 
 // The goals.
@@ -35,6 +35,10 @@ const (
 	publicMax   = 5 * time.Millisecond // for a request with no token or a guest's
 	personalMax = 2                    // for an event in feeds with personal views, relative to plain ones
 )
+
+// rounds is how often the scripts are measured with warm caches. A burst of the node's background work or of other programs spoils the
+// consecutive runs of one round, but rarely those of two.
+const rounds = 2
 
 // noiseMax is the factor by which a busy machine can distort the fastest of several runs.
 const noiseMax = 2
@@ -176,6 +180,9 @@ func TestCost(t *testing.T) {
 			if rows[s.name].samples == nil {
 				rows[s.name] = row{s, map[string]sample{}}
 			}
+			if earlier, ok := rows[s.name].samples[name]; ok {
+				result = result.least(earlier)
+			}
 			rows[s.name].samples[name] = result
 		}
 	}
@@ -188,13 +195,20 @@ func TestCost(t *testing.T) {
 		synctest.Test(t, func(inBubble *testing.T) {
 			w := newWorld(inBubble, a)
 			scripts = slices.DeleteFunc(loadScripts(t, w.node.Parts().API.Operations()), func(s script) bool { return !selected.MatchString(s.name) })
-			measure(w, name)
+			for range rounds {
+				measure(w, name)
+			}
 			if *cold && name != "feeds" && name != "limits" {
 				measure(w, coldPrefix+name)
 			}
 		})
 		if (name == "usual" || strings.Contains(name, "rooms")) && slices.ContainsFunc(scripts, func(s script) bool { return s.etcd }) {
-			t.Run(name+" with etcd", func(t *testing.T) { measure(newEtcdWorld(t, a["rooms"]), name) })
+			t.Run(name+" with etcd", func(t *testing.T) {
+				w := newEtcdWorld(t, a["rooms"])
+				for range rounds {
+					measure(w, name)
+				}
+			})
 		}
 		fmt.Printf("measured %s in %.0f s\n", name, time.Since(began).Seconds())
 	}

@@ -29,6 +29,16 @@ type sample struct {
 	bytes       int64 // of the responses, and of the events that they caused in open feeds
 }
 
+// least returns the faster of two samples, with the fewer allocations. Noise and the node's background work only add to both.
+func (s sample) least(other sample) sample {
+	fewest := min(s.allocations, other.allocations)
+	if other.cost < s.cost {
+		s = other
+	}
+	s.allocations = fewest
+	return s
+}
+
 // references holds the duration of the reference work for each sample.
 var references []time.Duration
 
@@ -58,29 +68,25 @@ func (w *world) run(s script) (total response, err error) {
 	return total, nil
 }
 
-// measure runs a script several times. Noise and the node's periodic work only add to a cost, so the result has the least time and the fewest
-// allocations of the runs after the first.
+// measure runs a script once to warm the caches, and returns the least of the following runs.
 func (w *world) measure(s script) (sample, error) {
 	w.collectGarbage()
-	var fastest response
+	var totals []response
 	unit := time.Hour
-	for run := range 1 + *runs {
+	for range 1 + *runs {
 		total, err := w.run(s)
 		if err != nil {
 			return sample{}, err
 		}
+		totals = append(totals, total)
 		unit = min(unit, reference())
-		fewest := total.allocations
-		if run > 1 {
-			fewest = min(fewest, fastest.allocations)
-		}
-		if run <= 1 || total.cpu < fastest.cpu {
-			fastest = total
-		}
-		fastest.allocations = fewest
 	}
 	references = append(references, unit)
-	return fastest.sample(unit), nil
+	least := totals[1].sample(unit)
+	for _, total := range totals[2:] {
+		least = least.least(total.sample(unit))
+	}
+	return least, nil
 }
 
 // measureCold restarts the node, and runs a script once.
