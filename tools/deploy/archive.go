@@ -23,7 +23,7 @@ type entry struct {
 var pages = []string{
 	"LICENSE", "NOTICE", "README.md", "CHANGELOG.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md", "docs", "deploy", "examples",
 	"control/lobby/FORMATS.md", "control/people/FORMATS.md", "node/feature/push/FORMATS.md", "node/feature/questions/FORMATS.md",
-	"node/feature/transcript/FORMATS.md", "node/ops/join/FORMATS.md", "node/ops/settings/FORMATS.md",
+	"node/feature/transcript/FORMATS.md", "node/ops/join/FORMATS.md", "node/ops/settings/FORMATS.md", "client/web/DESIGN.md", "control/room/DESIGN.md",
 }
 
 // The two container files. fromSource builds an image from the sources, which a release does not include. fromRelease
