@@ -137,7 +137,8 @@ func writerOf(t *testing.T, m *meshtest.Mesh, n *meshtest.Node, id rotunda.RoomI
 
 func TestHLSListenersOutliveANode(t *testing.T) {
 	t.Parallel()
-	for how, fail := range map[string]func(*meshtest.Mesh, *meshtest.Node){"killed": (*meshtest.Mesh).Kill, "drained": (*meshtest.Mesh).Drain} {
+	failures := map[string]func(*meshtest.Mesh, *meshtest.Node){"killed": (*meshtest.Mesh).Kill, "drained": (*meshtest.Mesh).Drain}
+	for how, fail := range meshtest.Variants(failures, "killed") { // TestHLSListenersOutliveARollingRestart drains every node
 		for _, role := range []string{"writer", "home", "origin"} {
 			meshtest.Scenario(t, role+" "+how, func(t *testing.T) {
 				m := startWithCDN(t)

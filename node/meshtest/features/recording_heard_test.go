@@ -329,26 +329,29 @@ func TestSpeechAtAnEdgeThatMissedTheResumptionIsAGap(t *testing.T) {
 // whatever the clocks do. There is none if nothing was recorded during the outage.
 func TestGapsOfACutOffEdgeFollowTheRecording(t *testing.T) {
 	t.Parallel()
-	for _, steps := range []string{
+	always := []string{
 		"cut",
-		"cut start",
 		"cut start stop",
-		"start cut stop",
 		"start cut stop end",
-		"start cut stop start",
 		"start stop cut",
+		"start stop cut start stop start",
+		"start cut stop step start stop",
+		"start stop partition step start back stop",
+		"partition start stop start",
+	}
+	further := []string{
+		"cut start",
+		"start cut stop",
+		"start cut stop start",
 		"start stop cut start",
 		"start stop cut start stop",
-		"start stop cut start stop start",
 		"start stop cut start stop start stop end",
-		"start cut stop step start stop",
 		"start stop partition step start stop",
-		"start stop partition step start back stop",
 		"start stop cut step start stop back",
 		"start partition stop",
 		"start partition stop start stop start",
-		"partition start stop start",
-	} {
+	}
+	for _, steps := range meshtest.Scale(always, slices.Concat(always, further)) {
 		meshtest.Scenario(t, steps, func(t *testing.T) {
 			r := startEdgeRoom(t)
 			var (
