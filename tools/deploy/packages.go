@@ -67,11 +67,9 @@ func (r release) packages(arch, binary string, all []entry) (map[string][]byte, 
 			Name: "rotunda", Arch: arch, Platform: "linux", Version: packageVersion(r.version), VersionSchema: "none", Section: "net", Priority: "optional",
 			Maintainer: "Rotunda <rotunda@localhost>", License: "Apache-2.0", Description: "Live audio rooms on a mesh of nodes\nOne static binary: node, web client, operator's tools, and a speaker and a listener for the terminal.",
 			MTime: r.at, DisableGlobbing: true,
-			Overridables: nfpm.Overridables{
-				Contents: contents, Depends: depends, Recommends: []string{ffmpeg[format]}, Deb: nfpm.Deb{Compression: compression},
-				RPM:     nfpm.RPM{BuildHost: "localhost", Summary: "Live audio rooms on a mesh of nodes", Compression: compression},
-				Scripts: nfpm.Scripts{PostInstall: filepath.Join(r.root, "deploy/package/installed.sh"), PreRemove: filepath.Join(r.root, "deploy/package/removing.sh")},
-			},
+			Contents: contents, Depends: depends, Recommends: []string{ffmpeg[format]}, Deb: nfpm.Deb{Compression: compression},
+			RPM:     nfpm.RPM{BuildHost: "localhost", Summary: "Live audio rooms on a mesh of nodes", Compression: compression},
+			Scripts: nfpm.Scripts{PostInstall: filepath.Join(r.root, "deploy/package/installed.sh"), PreRemove: filepath.Join(r.root, "deploy/package/removing.sh")},
 		})
 		if err := nfpm.PrepareForPackager(info, format); err != nil {
 			return nil, err
