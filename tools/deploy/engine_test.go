@@ -171,13 +171,15 @@ func (l *lab) startEngine(name string) dockerHost {
 
 const shutDown = `pid=$(cat /run/$M.pid); kill $pid; while test -e /run/$M.pid; do sleep .5; done; ip link del $M; ip netns del $M`
 
+// boot starts Docker. Like Docker's own unit, it restarts a daemon that fails, which happens if containerd is slow to start in a guest.
 func (e dockerHost) boot() {
 	e.t.Helper()
 	e.run(`ip netns add $M; ip link add $M type veth peer name eth0 netns $M; ip link set $M master hub up
 for c in 'link set lo up' 'addr add ` + guideHosts[e.name+".example.org"] + `/32 dev eth0' 'link set eth0 up' 'route add default dev eth0'; do ip -n $M $c; done
-echo '{}' >daemon.json; nsenter --net=/run/netns/$M setsid -f dockerd --config-file daemon.json --data-root $PWD/data --exec-root /run/$M --pidfile /run/$M.pid \
-  --host $DOCKER_HOST --dns ` + gateway + ` --exec-opt native.cgroupdriver=cgroupfs >>dockerd.log 2>&1`)
-	e.await("docker ps >/dev/null", "")
+echo '{}' >daemon.json; nsenter --net=/run/netns/$M setsid -f sh -c 'until "$@"; do sleep 1; done' sh dockerd --config-file daemon.json \
+  --data-root $PWD/data --exec-root /run/$M --pidfile /run/$M.pid --host $DOCKER_HOST --dns ` + gateway + ` \
+  --exec-opt native.cgroupdriver=cgroupfs >>dockerd.log 2>&1`)
+	e.await("docker ps >/dev/null || { tail dockerd.log; false; }", "")
 }
 
 // reboot stops Docker as a shutdown does, and starts it again. A guest really reboots in between.
