@@ -89,6 +89,7 @@ check: ## Check formatting, vet, and test the architecture and the changed Go pa
 	@set -- $(filter $(RACED),$(CHANGED)); test $$# = 0 || $(RACE) -p 1 $(RACE_SHORT) "$$@"
 
 LINT_TAGS := -tags pocketsphinx,cost
+TOOLS_TAGS := -tags drill,screens
 DEPLOY_TAGS := -tags containers,kubernetes
 # $(call fixed,ARGUMENTS) fails if `go fix` would change a file that was added after the first release. It leaves out the analyzer
 # stringsbuilder, which would make loops over a few words longer and no faster.
@@ -101,8 +102,8 @@ lint: bin/staticcheck $(WEB_PACKAGES) ## Run gofmt, go vet, go fix, staticcheck,
 	$(GO) vet $(LINT_TAGS) ./...
 	bin/staticcheck $(LINT_TAGS) ./...
 	@$(call fixed,$(LINT_TAGS) ./...)
-	cd tools && $(GO) vet -tags drill,screens ./... && ../bin/staticcheck ./...
-	@cd tools || exit; $(call fixed,-tags drill,screens ./...)
+	cd tools && $(GO) vet $(TOOLS_TAGS) ./... && ../bin/staticcheck ./...
+	@cd tools || exit; $(call fixed,$(TOOLS_TAGS) ./...)
 	cd tools/deploy && $(GO) vet $(DEPLOY_TAGS) . && ../../bin/staticcheck $(DEPLOY_TAGS) .
 	@cd tools/deploy || exit; $(call fixed,$(DEPLOY_TAGS) .)
 	cd client/web && $(NPM) run --silent check
