@@ -52,7 +52,7 @@ func TestContainers(t *testing.T) {
 			c.t = sub
 			defer func() {
 				if sub.Failed() {
-					logs, _ := c.try("docker ps -a; for c in $(docker ps -aq); do docker logs --tail 40 $c; done")
+					logs, _ := c.try("top -bn2 | awk '/^top/ { runs++; n = 0 } runs == 2 && n++ < 15'; docker ps -a; for c in $(docker ps -aq); do docker logs --tail 40 $c; done")
 					sub.Log(logs)
 				}
 				c.run("docker ps -aq | xargs -r docker rm -fv; docker volume ls -q | xargs -r docker volume rm")
@@ -86,18 +86,23 @@ func (l *lab) speak(url, token string) string {
 func (l *lab) wantTone(link, flags string, length time.Duration) {
 	l.t.Helper()
 	const rate, block = 8000, 160
-	pcm, err := l.visitor.command("/", fmt.Sprintf("rotunda listen %s %s --pcm %d --duration %v", link, flags, rate, length)).Output()
+	var summary strings.Builder
+	listen := l.visitor.command("/", fmt.Sprintf("rotunda listen %s %s --pcm %d --duration %v", link, flags, rate, length))
+	listen.Stderr = &summary
+	pcm, err := listen.Output()
 	var heard time.Duration
-	for ; len(pcm) >= 2*block; pcm = pcm[2*block:] {
+	bySecond := make([]time.Duration, len(pcm)/(2*rate)+1)
+	for at := 0; 2*(at+block) <= len(pcm); at += block {
 		var sum complex128
 		for i := range block {
-			sum += cmplx.Rect(float64(int16(binary.LittleEndian.Uint16(pcm[2*i:]))), 2*math.Pi*440*float64(i)/rate)
+			sum += cmplx.Rect(float64(int16(binary.LittleEndian.Uint16(pcm[2*(at+i):]))), 2*math.Pi*440*float64(i)/rate)
 		}
 		if cmplx.Abs(sum) > 250*block {
 			heard += time.Second * block / rate
+			bySecond[at/rate] += time.Second * block / rate
 		}
 	}
-	if l.t.Logf("%s: heard the tone for %v of %v", link, heard, length); err != nil || heard < length*9/10 {
+	if l.t.Logf("%s: heard the tone for %v of %v; in each second: %v\n%s", link, heard, length, bySecond, &summary); err != nil || heard < length*9/10 {
 		l.t.Errorf("%s: too little audio; error = %v", link, err)
 	}
 }
@@ -174,6 +179,9 @@ func checkMesh(c containerTest) {
 	c.startNode(c.page("docker run -d"))
 	c.run(c.page("docker stop"))
 	command := strings.Replace(c.page("docker run -d"), "-p 443", c.page("-p 7443")+" -p 443", 1)
+	if *guestFolder != "" { // each health check starts the emulated binary, which stalls both nodes for seconds; checkOneContainer tests it
+		command = strings.Replace(command, "docker run -d", "docker run -d --no-healthcheck", 1)
+	}
 	c.startNode(command)
 	invitation := regexp.MustCompile(`--join (\S+)`).FindStringSubmatch(c.run(c.page("docker exec rotunda rotunda invite")))[1]
 	command, _, _ = strings.Cut(command, "-e ROTUNDA_DOMAIN")
@@ -182,9 +190,12 @@ func checkMesh(c containerTest) {
 	room := c.speak(fraURL, hostToken(c.run("docker exec rotunda rotunda console")))
 	c.wantTone(iadURL+"/r/"+room, "--pin", 10*time.Second)
 
+	// Polling with docker exec would start the binary again and again, which stalls the nodes of a guest.
+	countSessions := "grep -c 'media session opened' " + iad.run("docker inspect -f '{{.LogPath}}' rotunda")
+	earlier := iad.run(countSessions)
 	stopped := make(chan error)
 	go func() { // the drain moves the listener to fra-1
-		_, err := iad.try(`until docker exec rotunda rotunda members --json | grep -q '"listeners": *1'; do sleep 1; done; docker stop rotunda
+		_, err := iad.try(`until test "$(` + countSessions + `)" -gt ` + earlier + `; do sleep 1; done; docker stop rotunda
 test "$(docker inspect -f '{{.State.ExitCode}}' rotunda)" = 0; docker logs rotunda 2>&1 | grep '"msg":"empty"'`)
 		stopped <- err
 	}()
@@ -211,8 +222,13 @@ func checkCompose(c containerTest) {
 	if out := c.run("unset ADVERTISE_IP; docker compose config -q"); out != "" {
 		c.t.Errorf("Compose warns: %s", out)
 	}
-	room := c.speak("http://"+address+":8080", hostToken(c.run("docker compose exec -T us-east rotunda console")))
-	for _, port := range []string{"8180", "8280"} {
-		c.wantTone("http://"+address+":"+port+"/r/"+room, "--pin", 10*time.Second)
-	}
+	// Three nodes that carry audio need more than both cores of a guest, so one of them is stopped for each listener.
+	token := hostToken(c.run("docker compose exec -T us-east rotunda console"))
+	c.run("docker compose stop ap-south")
+	room := c.speak("http://"+address+":8080", token)
+	c.wantTone("http://"+address+":8180/r/"+room, "--pin", 10*time.Second)
+	c.run("docker compose start ap-south")
+	c.await("docker compose exec -T ap-south rotunda health --ready", "good")
+	c.run("docker compose stop eu-west")
+	c.wantTone("http://"+address+":8280/r/"+room, "--pin", 10*time.Second)
 }

@@ -197,6 +197,7 @@ func (l *lab) firstEngine(name, build string) (e dockerHost) {
 	l.t.Helper()
 	build = strings.Replace(strings.TrimSpace(build), "-t rotunda", "-q -t rotunda-test-$d", 1)
 	build = `for d in release previous; do (cd ` + l.in + `/$d; ` + build + `); done`
+	environment := "ROTUNDA_PUSH_NOTIFICATIONS=off"
 	if *guestFolder == "" { // only the machine's own engine can pull the base images
 		l.host().run(build + "; docker save -o " + l.data + "/images rotunda-test-release rotunda-test-previous; docker rmi rotunda-test-release rotunda-test-previous")
 		l.do("mount", "-t", "tmpfs", "tmpfs", "/run") // hides that engine's sockets
@@ -206,9 +207,10 @@ func (l *lab) firstEngine(name, build string) (e dockerHost) {
 		l.bootGuest()
 		e = l.startEngine(name)
 		e.run(standIns + "\n" + build)
+		environment += " GOMAXPROCS=1" // waking an idle thread is slow in a guest, and three nodes that do so need more than its two cores
 	}
 	e.run(`for d in release previous; do
-printf 'FROM rotunda-test-%s\nCOPY roots.crt /etc/ssl/certs/ca-certificates.crt\nENV ROTUNDA_PUSH_NOTIFICATIONS=off\n' $d | docker build -q -t rotunda-$d -f - ` + l.in + `/trust
+printf 'FROM rotunda-test-%s\nCOPY roots.crt /etc/ssl/certs/ca-certificates.crt\nENV ` + environment + `\n' $d | docker build -q -t rotunda-$d -f - ` + l.in + `/trust
 done; docker tag rotunda-release rotunda`)
 	return e
 }
