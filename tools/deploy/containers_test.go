@@ -37,6 +37,9 @@ type containerTest struct {
 const (
 	fraURL, iadURL = "https://fra-1.example.org", "https://iad-1.example.org"
 	isReady        = "docker exec rotunda rotunda health --ready"
+	// describeEngine prints the busiest processes, the containers and their last log lines.
+	describeEngine = `top -bn2 | awk '/^top/ { runs++; n = 0 } runs == 2 && n++ < 15'
+docker ps -a; for c in $(docker ps -aq); do docker logs --tail 40 $c; done`
 )
 
 // TestContainers runs the manual's commands against a real Docker engine. Run it with `make test-containers`.
@@ -52,7 +55,7 @@ func TestContainers(t *testing.T) {
 			c.t = sub
 			defer func() {
 				if sub.Failed() {
-					logs, _ := c.try("top -bn2 | awk '/^top/ { runs++; n = 0 } runs == 2 && n++ < 15'; docker ps -a; for c in $(docker ps -aq); do docker logs --tail 40 $c; done")
+					logs, _ := c.try(describeEngine)
 					sub.Log(logs)
 				}
 				c.run("docker ps -aq | xargs -r docker rm -fv; docker volume ls -q | xargs -r docker volume rm")

@@ -210,7 +210,8 @@ func (l *lab) firstEngine(name, build string) (e dockerHost) {
 		environment += " GOMAXPROCS=1" // waking an idle thread is slow in a guest, and three nodes that do so need more than its two cores
 	}
 	e.run(`for d in release previous; do
-printf 'FROM rotunda-test-%s\nCOPY roots.crt /etc/ssl/certs/ca-certificates.crt\nENV ` + environment + `\n' $d | docker build -q -t rotunda-$d -f - ` + l.in + `/trust
+printf 'FROM rotunda-test-%s\nCOPY roots.crt /etc/ssl/certs/ca-certificates.crt\nENV ` + environment + `\n' $d |
+  docker build -q -t rotunda-$d -f - ` + l.in + `/trust
 done; docker tag rotunda-release rotunda`)
 	return e
 }
