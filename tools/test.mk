@@ -6,19 +6,19 @@
   replay sweep test-meshes test-replay
 
 # The three suites. Their stages run one after another, so that real-time tests compete only with stages of the lowest priority.
-TEST_STAGES = test-go $(if $(REPLAY),test-meshes) test-web test-realtime
+TEST_STAGES := test-go test-web test-realtime
 SYSTEM_STAGES := test-overlapped test-page
 # test-overlapped runs two groups at once. The first spends about half of its time waiting, and the second does not depend on the clock.
 WAITING_STAGES := test-nodes test-race-realtime test-deploy test-processes test-compat
-BACKGROUND_STAGES := lint test-tools test-replay test-race
+BACKGROUND_STAGES := lint test-tools test-meshes test-replay test-race
 
 test: ## Run the package tests, the virtual meshes, the web tests and the main path in a browser
 	@tools/stages prepare $(TEST_STAGES) test-main-path
 
-test-system: ## Run what CI adds: lint, the race detector, browsers, processes and the upgrade from the previous release
+test-system: ## Run what CI adds: lint, exact replay, the race detector, browsers, processes and the upgrade from the previous release
 	@tools/stages prepare-all $(SYSTEM_STAGES)
 
-thorough: export REPLAY = 1
+thorough: export NO_MESHES = 1
 thorough: ## Run the tests of CI with long sweeps, all earlier releases and govulncheck (hours)
 	@ROTUNDA_THOROUGH=1 ROUNDS=300 AGAIN='-count=1 -shuffle=on' \
 	  tools/stages prepare-all $(TEST_STAGES) $(SYSTEM_STAGES) sweep test-sim test-site vulnerabilities
@@ -35,8 +35,8 @@ AGAIN ?=
 LONG ?= $(ROTUNDA_THOROUGH)
 LONG_TESTS = '^($(shell grep ^Test tools/long-tests.txt | xargs | tr ' ' '|'))$$'
 SKIP_LONG = -test.skip $(LONG_TESTS)
-# REPLAY=1 makes `make test` run the meshes with tools/replay, which needs its own build of all packages.
-REPLAY ?=
+# NO_MESHES=1 leaves the meshes to `make test-system`. It runs them with tools/replay, which needs its own build of all packages.
+NO_MESHES ?=
 # Build products that are slow to make and rarely change are shared by all checkouts.
 CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/rotunda-tests
 # The timeout only detects hangs.
@@ -119,7 +119,7 @@ vulnerabilities:
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@latest ./...
 
 test-go:
-	@$(TEST) $(if $(LONG),,$(SKIP_LONG)) $(filter-out $(if $(REPLAY),rotunda/node/meshtest%),$(VIRTUAL))
+	@$(TEST) $(if $(LONG),,$(SKIP_LONG)) $(filter-out $(if $(NO_MESHES),rotunda/node/meshtest%),$(VIRTUAL))
 
 MESHES := ./node/meshtest/...
 STORY := TestRandomFaults
@@ -127,8 +127,8 @@ bin/replay: $(wildcard tools/replay/*.go tools/replay/*.txt)
 	cd tools && $(GO) build -o ../bin/replay ./replay
 
 # The schedule is fixed, so a commit that passes once passes always. test-replay runs the story.
-test-meshes: bin/replay
-	@bin/replay -skip $(if $(LONG),'^$(STORY)$$',$(LONG_TESTS)) $(if $(ROTUNDA_THOROUGH),-timeout 5h) $(MESHES)
+test-meshes: bin/replay base-packages
+	@bin/replay -skip '^$(STORY)$$' $(if $(ROTUNDA_THOROUGH),-timeout 5h) $(MESHES)
 
 test-replay: bin/replay
 	cd tools && $(GO) test -vet=off -count=1 ./replay
