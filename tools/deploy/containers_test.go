@@ -78,11 +78,14 @@ func hostToken(links string) string {
 	return regexp.MustCompile(`/#token=(\S+)`).FindStringSubmatch(links)[1]
 }
 
-// speak opens a room in which the visitor plays a tone until the test ends. It returns the room's ID.
+// speak opens a room in which the visitor plays a tone until the test ends. It returns the room's ID when the tone has begun.
 func (l *lab) speak(url, token string) string {
 	l.t.Helper()
 	link := l.visitor.startCommand("/", "rotunda speak "+url+" --pin --keep --tone 440 --token "+token)
-	return regexp.MustCompile(`/r/(\w+)`).FindStringSubmatch(link)[1]
+	room := regexp.MustCompile(`/r/(\w+)`).FindStringSubmatch(link)[1]
+	// The link appears before the speaker has connected. Until then, the PCM has only the bytes of silence.
+	l.visitor.mustRun("/", "rotunda listen "+url+"/r/"+room+" --pin --pcm 8000 --duration 1m | tr -d '\\000\\377' | head -c 8000 | wc -c | grep -qx 8000")
+	return room
 }
 
 // wantTone checks that a listener hears the tone for nine tenths of a time. An emulated node stalls too often for more.

@@ -69,6 +69,9 @@ for d in "$1/release" "$1/previous"; do touch "$d/LICENSES.txt"; mv "$d/deploy/c
 }
 
 // bootGuest starts the guest with a copy of the inputs. Its disk is discarded when the test ends.
+//
+// QEMU 7.2 corrupts the flags when a SETA instruction causes a page fault. In quic-go's parser, that can end a link with
+// FRAME_ENCODING_ERROR. The nodes then reconnect at once.
 func (l *lab) bootGuest() {
 	l.t.Helper()
 	disk := filepath.Join(l.t.TempDir(), "inputs")
