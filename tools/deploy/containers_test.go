@@ -78,13 +78,14 @@ func hostToken(links string) string {
 	return regexp.MustCompile(`/#token=(\S+)`).FindStringSubmatch(links)[1]
 }
 
-// speak opens a room in which the visitor plays a tone until the test ends. It returns the room's ID when the tone has begun.
+// speak opens a room in which the visitor plays a tone until the test ends. It returns the room's ID when the tone has begun,
+// which must be within 5 s.
 func (l *lab) speak(url, token string) string {
 	l.t.Helper()
 	link := l.visitor.startCommand("/", "rotunda speak "+url+" --pin --keep --tone 440 --token "+token)
 	room := regexp.MustCompile(`/r/(\w+)`).FindStringSubmatch(link)[1]
 	// The link appears before the speaker has connected. Until then, the PCM has only the bytes of silence.
-	l.visitor.mustRun("/", "rotunda listen "+url+"/r/"+room+" --pin --pcm 8000 --duration 1m | tr -d '\\000\\377' | head -c 8000 | wc -c | grep -qx 8000")
+	l.visitor.mustRun("/", "rotunda listen "+url+"/r/"+room+" --pin --pcm 8000 --duration 5s | tr -d '\\000\\377' | head -c 8000 | wc -c | grep -qx 8000")
 	return room
 }
 
@@ -228,13 +229,17 @@ func checkCompose(c containerTest) {
 	if out := c.run("unset ADVERTISE_IP; docker compose config -q"); out != "" {
 		c.t.Errorf("Compose warns: %s", out)
 	}
-	// Three nodes that carry audio need more than both cores of a guest, so one of them is stopped for each listener.
 	token := hostToken(c.run("docker compose exec -T us-east rotunda console"))
-	c.run("docker compose stop ap-south")
+	guest := *guestFolder != "" // three nodes that carry audio need more than its two cores, so one is stopped for each listener
+	if guest {
+		c.run("docker compose stop ap-south")
+	}
 	room := c.speak("http://"+address+":8080", token)
 	c.wantTone("http://"+address+":8180/r/"+room, "--pin", 10*time.Second)
-	c.run("docker compose start ap-south")
-	c.await("docker compose exec -T ap-south rotunda health --ready", "good")
-	c.run("docker compose stop eu-west")
+	if guest {
+		c.run("docker compose start ap-south")
+		c.await("docker compose exec -T ap-south rotunda health --ready", "good")
+		c.run("docker compose stop eu-west")
+	}
 	c.wantTone("http://"+address+":8280/r/"+room, "--pin", 10*time.Second)
 }
