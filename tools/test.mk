@@ -23,7 +23,7 @@ thorough: ## Run the tests of CI with long sweeps, all earlier releases and govu
 	@ROTUNDA_THOROUGH=1 ROUNDS=300 AGAIN='-count=1 -shuffle=on' \
 	  tools/stages prepare-all $(TEST_STAGES) $(SYSTEM_STAGES) sweep test-sim test-site vulnerabilities
 
-# Most of a suite's first run is compiling and linking. Both take a quarter less time if they collect garbage only near a limit.
+# Much of a suite's first run is compiling, which takes a quarter less time if the compiler collects garbage only near a limit.
 test test-system thorough: export GOFLAGS += '-toolexec=env GOGC=off GOMEMLIMIT=1GiB'
 
 # Without this, every process of a -race test sleeps for a second when it exits.
