@@ -23,9 +23,6 @@ thorough: ## Run the tests of CI with long sweeps, all earlier releases and govu
 	@ROTUNDA_THOROUGH=1 ROUNDS=300 AGAIN='-count=1 -shuffle=on' \
 	  tools/stages prepare-all $(TEST_STAGES) $(SYSTEM_STAGES) sweep test-sim test-site vulnerabilities
 
-# Much of a suite's first run is compiling, which takes a quarter less time if the compiler collects garbage only near a limit.
-test test-system thorough: export GOFLAGS += '-toolexec=env GOGC=off GOMEMLIMIT=1GiB'
-
 # Without this, every process of a -race test sleeps for a second when it exits.
 export GORACE ?= atexit_sleep_ms=0
 
@@ -41,7 +38,7 @@ NO_MESHES ?=
 CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/rotunda-tests
 # The timeout only detects hangs.
 TIMEOUT := -test.timeout $(if $(ROTUNDA_THOROUGH),5h,30m)
-# Tests trade memory for less garbage collection. Nodes in tools/e2e and tools/deploy keep their default.
+# Tests and the linker trade memory for less garbage collection. Nodes in tools/e2e and tools/deploy keep their default.
 ROOMY := env GOGC=300
 # Where the system allows it, each package has its own network namespace. One more package than there are cores runs at a time,
 # because some tests wait for child processes or timers.
