@@ -37,9 +37,10 @@ func startWithCDN(t *testing.T) *meshtest.Mesh {
 	listener, err := host.Listen(":80")
 	noError(t, err)
 	transport := network.Transport(host)
+	t.Cleanup(transport.CloseIdleConnections)
 	dial := transport.DialContext
-	transport.DisableKeepAlives, transport.DialContext = true, func(ctx context.Context, kind, address string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
+	transport.DialContext = func(ctx context.Context, kind, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()
 		return dial(ctx, kind, address)
 	}

@@ -8,6 +8,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,7 +19,8 @@ import (
 )
 
 // TestCDNRecipes runs the caches of docs/operate/large-event.md with HTTPS on both sides, and lets doctor check them. The first origin is down, and
-// the second has a certificate from ACME with two intermediates.
+// the second has a certificate from ACME with two intermediates. The caches must keep working while that node accepts no new connection, because
+// their handshakes wait behind those of a crowd.
 func TestCDNRecipes(t *testing.T) {
 	const cdn = "https://" + e2e.PublicAddress
 	f := e2e.BehindFirewall(t, 443)
@@ -43,28 +45,50 @@ push: {notifications: off}`)
 		return f.Nginx(strings.NewReplacer(changes...).Replace(local.Replace(https.Replace(e2e.CDNSnippet(t, "nginx")))))
 	}
 	vcl := strings.NewReplacer("10.0.0.1:8080", "127.0.0.1:8001", "10.0.0.2:8080", "127.0.0.1:8002", "10.0.0.3:8080", "127.0.0.1:8003")
-	check := func(want []string, commands ...[]string) {
+	behind := func(check func(cache string), commands ...[]string) {
 		t.Helper()
 		for _, command := range commands {
 			defer f.Start(command...)()
 		}
 		e2e.Until(t, commands[0][0]+" serves", func() bool { return e2e.Answers(t.Context(), cdn+"/cdn/favicon.svg") })
+		check(commands[0][0])
+	}
+	doctorSays := func(cache string, want ...string) {
+		t.Helper()
 		out, _ := f.Command(e2e.BuiltBinary(t), "doctor", "--config", "node.yaml").CombinedOutput() // other dependencies fail in this namespace
 		for _, text := range want {
 			if !strings.Contains(string(out), text) {
-				t.Errorf("behind %s, doctor does not say %q:\n%s", commands[0][0], text, out)
+				t.Errorf("behind %s, doctor does not say %q:\n%s", cache, text, out)
 			}
 		}
 	}
-	good := []string{"collapses concurrent requests"}
-	check(good, nginx())
-	check(good,
+	works := func(cache string) {
+		doctorSays(cache, "collapses concurrent requests")
+		f.Run("nft", "add table inet busy; add chain inet busy in { type filter hook input priority 0; }; add rule inet busy in ip daddr 10.0.0.2 tcp flags syn drop")
+		defer f.Run("nft", "delete table inet busy")
+		if f.Command("timeout", "0.2", "bash", "-c", ": </dev/tcp/10.0.0.2/443").Run() == nil {
+			t.Fatal("the node still accepts connections")
+		}
+		for _, kind := range []string{"slow", "plain"} { // the first takes long enough for a health check to fail
+			response, err := http.Get(cdn + "/cdn/check/" + kind + "-" + cache + ".mp4")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _ = response.Body.Close(); response.StatusCode != http.StatusOK {
+				t.Errorf("%s answers %d for a %s object of a busy node", cache, response.StatusCode, kind)
+			}
+		}
+	}
+	behind(works, nginx())
+	behind(works,
 		[]string{"varnishd", "-F", "-j", "none", "-n", f.Dir + "/varnish", "-a", "127.0.0.1:6081", "-f", f.Write("cdn.vcl", vcl.Replace(e2e.CDNSnippet(t, "vcl")))},
 		[]string{"haproxy", "-db", "-f", f.Write("haproxy.cfg", local.Replace(e2e.CDNSnippet(t, "haproxy")))},
 	)
 	// This cache sends its own name in SNI and Host, and has many of the defaults of commercial CDNs.
-	check([]string{"query string", "for a cookie", "changes the browser TTL of .mp4 files, .m3u8 files, .json files", "404 responses, redirects after they have expired",
-		"that the origin has removed", "response timeout"}, nginx(
+	behind(func(cache string) {
+		doctorSays(cache, "query string", "for a cookie", "changes the browser TTL of .mp4 files, .m3u8 files, .json files",
+			"404 responses, redirects after they have expired", "that the origin has removed", "response timeout")
+	}, nginx(
 		"proxy_ssl_name rooms.example.org;", "proxy_ssl_name cdn.example.org; proxy_set_header Host cdn.example.org;", "proxy_ssl_verify on;", "",
 		"proxy_cache_key $uri;", "proxy_cache_key $request_uri$http_cookie;", "proxy_read_timeout 4s;", "proxy_read_timeout 2s;",
 		"proxy_cache_lock on;", `proxy_cache_lock on; proxy_ignore_headers Cache-Control; proxy_cache_valid any 10s; expires 4h;`,

@@ -17,5 +17,5 @@ var long = []string{
 }
 
 func TestMain(m *testing.M) {
-	e2e.Suite{PerCore: 2.5, Long: long, Alone: []string{"TestCDNShieldsTheMesh"}}.Main(m)
+	e2e.Suite{PerCore: 2.5, Long: long, Alone: []string{"TestCDNRecipes", "TestCDNShieldsTheMesh"}}.Main(m)
 }
