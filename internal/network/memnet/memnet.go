@@ -6,6 +6,7 @@
 package memnet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -315,9 +316,15 @@ type socket struct {
 	local netip.AddrPort
 
 	// The remaining fields are guarded by host.net.mu.
-	signal                      // notified when data arrives, a deadline changes or the socket closes
+	readers, writers            signal // separate, so that a write does not wake a blocked reader
 	closed                      bool
 	readDeadline, writeDeadline time.Time
+}
+
+// notify wakes all blocked calls. The caller holds net.mu.
+func (s *socket) notify() {
+	s.readers.notify()
+	s.writers.notify()
 }
 
 // check returns the error of an operation with the given deadline, or nil if it may proceed. The caller holds net.mu.
@@ -332,21 +339,23 @@ func (s *socket) check(deadline time.Time) error {
 }
 
 func (s *socket) SetDeadline(t time.Time) error {
-	return s.setDeadlines(t, &s.readDeadline, &s.writeDeadline)
+	return cmp.Or(s.SetReadDeadline(t), s.SetWriteDeadline(t))
 }
 
-func (s *socket) SetReadDeadline(t time.Time) error  { return s.setDeadlines(t, &s.readDeadline) }
-func (s *socket) SetWriteDeadline(t time.Time) error { return s.setDeadlines(t, &s.writeDeadline) }
+func (s *socket) SetReadDeadline(t time.Time) error {
+	return s.setDeadline(t, &s.readDeadline, &s.readers)
+}
+func (s *socket) SetWriteDeadline(t time.Time) error {
+	return s.setDeadline(t, &s.writeDeadline, &s.writers)
+}
 
-func (s *socket) setDeadlines(t time.Time, deadlines ...*time.Time) error {
+func (s *socket) setDeadline(t time.Time, deadline *time.Time, blocked *signal) error {
 	s.host.net.mu.Lock()
 	defer s.host.net.mu.Unlock()
 	if s.closed {
 		return net.ErrClosed
 	}
-	for _, d := range deadlines {
-		*d = t
-	}
-	s.notify()
+	*deadline = t
+	blocked.notify()
 	return nil
 }

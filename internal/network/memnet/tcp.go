@@ -220,7 +220,7 @@ func (c *conn) Read(b []byte) (int, error) {
 			c.close(0)
 			return 0, c.opError("read", syscall.ETIMEDOUT)
 		case !due(next.arrival):
-			c.wait(mu, next.arrival, c.readDeadline, c.ackDeadline())
+			c.readers.wait(mu, next.arrival, c.readDeadline, c.ackDeadline())
 			continue
 		case next.data == nil:
 			return 0, io.EOF
@@ -230,7 +230,7 @@ func (c *conn) Read(b []byte) (int, error) {
 			c.queue = c.queue[1:]
 		}
 		c.queued -= n
-		c.peer.notify() // it may be waiting for the window
+		c.peer.writers.notify() // it may be waiting for the window
 		return n, nil
 	}
 }
@@ -255,7 +255,7 @@ func (c *conn) Write(b []byte) (written int, err error) {
 		if written == len(b) {
 			return written, nil
 		}
-		c.wait(mu, c.writeDeadline, c.resetAt)
+		c.writers.wait(mu, c.writeDeadline, c.resetAt)
 	}
 }
 

@@ -55,7 +55,7 @@ func (c *packetConn) ReadFrom(b []byte) (int, net.Addr, error) {
 			c.queue = c.queue[1:]
 			return copy(b, next.data), net.UDPAddrFromAddrPort(next.from), nil
 		}
-		c.wait(mu, next.arrival, c.readDeadline)
+		c.readers.wait(mu, next.arrival, c.readDeadline)
 	}
 }
 
