@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"rotunda"
@@ -91,10 +92,18 @@ func (c *Control) currentForReader(ctx context.Context, f *follower) *room.State
 	return s
 }
 
-// ApplyDeletion applies the deletion of u to their rooms in the directory and to the loaded rooms, until ctx ends. The nodes do the rest
-// in the background.
-func (c *Control) ApplyDeletion(ctx context.Context, u rotunda.UserID) {
-	c.maintenance.applyToLoaded(ctx)
+// ApplyDeletion applies the deletion of u to their rooms in the directory and to the loaded rooms, until ctx ends. The loaded rooms also forget
+// those of u's shows that were deleted with u. The nodes do the rest in the background.
+func (c *Control) ApplyDeletion(ctx context.Context, u rotunda.UserID, shows []rotunda.UserID) {
+	var deletions []room.Forget
+	for _, deleted := range append([]rotunda.UserID{u}, shows...) {
+		deletions = append(deletions, room.Forget{User: deleted, DeletedAt: c.deletedAt(deleted)})
+	}
+	for s := range c.Loaded {
+		if slices.ContainsFunc(deletions, s.Needs) {
+			c.maintenance.applyTo(ctx, s.ID)
+		}
+	}
 	for _, e := range c.Directory.RoomsWith(u) {
 		if ctx.Err() == nil {
 			c.maintenance.applyTo(ctx, e.ID)

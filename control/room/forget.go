@@ -42,7 +42,8 @@ func (s *State) ForgottenAt(u rotunda.UserID) time.Time {
 }
 
 // known visits each user of whom the state holds a name or a picture, and since when it does. A user may occur several times.
-func (s *State) known(visit func(u rotunda.UserID, since time.Time)) {
+// If wanted is not empty, it leaves out the other users of the queue and the removals, which can be thousands.
+func (s *State) known(wanted rotunda.UserID, visit func(u rotunda.UserID, since time.Time)) {
 	for u := range s.voices {
 		visit(u, s.knownSince(u))
 	}
@@ -56,12 +57,24 @@ func (s *State) known(visit func(u rotunda.UserID, since time.Time)) {
 	if s.Show != "" {
 		visit(s.Show, s.CreatedAt)
 	}
-	for a := range s.queue.all() {
-		visit(a.User, a.At)
-	}
-	for r := range s.removed.users.all {
+	visitRemoved := func(u rotunda.UserID, r Removal) {
 		if r.Name != "" || !r.At.Before(s.CreatedAt) { // an earlier occurrence may have removed the name of an inherited ban
-			visit(r.User, r.At)
+			visit(u, r.At)
+		}
+	}
+	if wanted == "" {
+		for a := range s.queue.all() {
+			visit(a.User, a.At)
+		}
+		for r := range s.removed.users.all {
+			visitRemoved(r.User, r.Removal)
+		}
+	} else {
+		if a, ok := s.queue.get(wanted); ok {
+			visit(wanted, a.At)
+		}
+		if r, ok := s.Removed(wanted); ok {
+			visitRemoved(wanted, r)
 		}
 	}
 	for u, w := range s.warnings {
@@ -89,12 +102,9 @@ func (s *State) knownSince(u rotunda.UserID) time.Time {
 // PendingDeletions returns the commands for the deletions that the room has not applied yet, sorted by user. deletedAt returns when a user
 // was last deleted, or zero.
 func (s *State) PendingDeletions(deletedAt func(rotunda.UserID) time.Time) (pending []Forget) {
-	if !s.Erased.At.IsZero() {
-		return nil
-	}
 	var users map[rotunda.UserID]time.Time
-	s.known(func(u rotunda.UserID, since time.Time) {
-		if at := deletedAt(u); !at.IsZero() && !at.Before(since) && at.After(s.ForgottenAt(u)) {
+	s.known("", func(u rotunda.UserID, since time.Time) {
+		if at := deletedAt(u); s.deletionApplies(u, since, at) {
 			put(&users, u, at)
 		}
 	})
@@ -102,6 +112,17 @@ func (s *State) PendingDeletions(deletedAt func(rotunda.UserID) time.Time) (pend
 		pending = append(pending, Forget{User: u, DeletedAt: users[u]})
 	}
 	return pending
+}
+
+// Needs reports whether the room has not applied a deletion yet. Unlike PendingDeletions, it does not read the whole state.
+func (s *State) Needs(c Forget) (needed bool) {
+	s.known(c.User, func(u rotunda.UserID, since time.Time) { needed = needed || u == c.User && s.deletionApplies(u, since, c.DeletedAt) })
+	return needed
+}
+
+// deletionApplies reports whether a deletion of u removes what the room has known since a time.
+func (s *State) deletionApplies(u rotunda.UserID, since, deletedAt time.Time) bool {
+	return !deletedAt.IsZero() && !deletedAt.Before(since) && deletedAt.After(s.ForgottenAt(u)) && s.Erased.At.IsZero()
 }
 
 // WithoutDeleted returns e without the names of users who have been deleted since.
@@ -117,13 +138,7 @@ func (e ViewEvent) WithoutDeleted(deletedAt func(rotunda.UserID) time.Time) View
 
 func (c Forget) decide(d *draft) error {
 	u, earlier := c.User, func(t time.Time) bool { return !t.After(c.DeletedAt) }
-	only := func(other rotunda.UserID) (at time.Time) {
-		if other == u {
-			at = c.DeletedAt
-		}
-		return at
-	}
-	if len(d.PendingDeletions(only)) == 0 {
+	if !d.Needs(c) {
 		return nil
 	}
 	if !c.KeepName { // first, so that the other events have no name

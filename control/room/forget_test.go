@@ -35,7 +35,11 @@ func TestForgetLeavesNoName(t *testing.T) {
 		if strings.Contains(encoded(t, s), marker) {
 			named++
 		}
-		for _, cmd := range s.PendingDeletions(deletedAt) {
+		pending := s.PendingDeletions(deletedAt)
+		if needed := s.Needs(Forget{User: u, DeletedAt: now}); needed != (len(pending) > 0) {
+			t.Fatalf("seed %d: Needs is %v, but the pending deletions are %v", seed, needed, pending)
+		}
+		for _, cmd := range pending {
 			if err := do(Actor{System: true}, cmd); err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
