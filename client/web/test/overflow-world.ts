@@ -59,6 +59,8 @@ export class CrowdedWorld {
   /** The state of the CDN. One that hangs accepts requests and never responds. */
   cdn: "up" | "down" | "hangs" = "up";
   online = true;
+  /** How long the node's responses take. */
+  nodeDelayMs = 0;
   /** Whether the CDN tells browsers to keep its responses. */
   raisesTTL = false;
   removedAda = false;
@@ -158,7 +160,11 @@ export class CrowdedWorld {
 
   async #fetch(url: string, init: RequestInit = {}): Promise<Response> {
     if (!this.online) throw new TypeError("offline");
-    if (!url.startsWith(cdn)) return this.#node(new URL(url), init);
+    if (!url.startsWith(cdn)) {
+      const response = this.#node(new URL(url), init);
+      if (this.nodeDelayMs > 0) await new Promise((resolve) => setTimeout(resolve, this.nodeDelayMs));
+      return response;
+    }
     const stored = init.cache === "no-store" ? undefined : this.#browserCache.get(url);
     const response = stored ?? (await this.#cached(url.slice(url.lastIndexOf("/") + 1), init.signal!));
     if (this.raisesTTL && response.ok) this.#browserCache.set(url, response);

@@ -44,6 +44,16 @@ test("a listener also returns when the channel is removed, or attendance is no l
   await plays(2_000);
 });
 
+test("a listener also returns at once if that becomes possible during an offer", async () => {
+  await listen();
+  world.change({ attendance: {} });
+  await waits(8_000);
+  world.nodeDelayMs = 300;
+  await world.until("the next offer is under way", 13_000, () => world.session.shown.value.sound.at === "connecting");
+  world.change({ attendance: undefined });
+  await plays(3_000);
+});
+
 test("a language that the room lacks does not keep a listener from the CDN", async () => {
   await listen();
   world.reload();

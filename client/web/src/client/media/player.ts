@@ -70,8 +70,9 @@ export class Player {
   session = "";
   /** The statistics that the last call to received has fetched. */
   stats: { peer: RTCPeerConnection; report: RTCStatsReport } | undefined;
-  /** Whether the listener accepts a CDN instead of waiting. */
+  /** Whether the listener accepts a CDN instead of waiting, and whether they did at the last offer. */
   overflows = true;
+  offeredOverflow = true;
   /** detour may play the room in place of a connection, and segments is then its source. See Overflow. */
   detour: ((opened: () => void, signal: AbortSignal) => Promise<void> | undefined) | undefined;
   segments: { sources(): Source[] } | undefined;
@@ -348,6 +349,7 @@ export class Player {
   }
 
   #flags(hold: boolean, moved: string): OfferFlag[] {
+    this.offeredOverflow = this.overflows;
     const overflow = this.overflows && (!this.#current || moved !== ""); // a listener whose connection works keeps it
     const flags = { wait: this.#options.wait?.(), hold, overflow, "sent-on": this.#referrals >= referralsMax && !this.#current };
     return (Object.keys(flags) as OfferFlag[]).filter((flag) => flags[flag]);

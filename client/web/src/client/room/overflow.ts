@@ -145,10 +145,11 @@ export class Overflow {
   /** syncOffer decides whether the player's offers accept the CDN. A listener who waits in line returns to it as soon as they can. */
   #syncOffer(): void {
     const { player } = this.#options;
-    const { view } = this.#session.shown.value;
-    const accepted = player.overflows;
+    const { view, sound } = this.#session.shown.value;
     player.overflows = this.#supported && !this.#avoids && !(view && this.#needsNode(view));
-    if (player.overflows && !accepted) queueMicrotask(() => player.kick());
+    if (!player.overflows || player.offeredOverflow || sound.at !== "waiting") return; // an offer that is under way may still get a place
+    player.offeredOverflow = true; // also if the next attempt fails before its offer
+    queueMicrotask(() => player.kick());
   }
 
   /** avoid returns the session to the nodes, and keeps it there until the CDN serves the room again. */
