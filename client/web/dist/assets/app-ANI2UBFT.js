@@ -1,1 +1,0 @@
-import"./chunk-LWYM2VBV.js";

@@ -1,1 +1,0 @@
-import{d as a}from"./chunk-NKWMMFZT.js";import"./chunk-PFITPZWG.js";import"./chunk-WNLKWERV.js";import"./chunk-YJOWGKRZ.js";import"./chunk-JFYJ5DOQ.js";import"./chunk-HJFSQ32F.js";import"./chunk-H4HIF7UY.js";import"./chunk-EHTQAIEZ.js";import"./chunk-N3BQIFVB.js";import"./chunk-JDUBBIMY.js";import"./chunk-LWYM2VBV.js";export{a as ProfileSheet};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-PFITPZWG.js";import"./chunk-WNLKWERV.js";import"./chunk-YJOWGKRZ.js";import"./chunk-EHTQAIEZ.js";import"./chunk-N3BQIFVB.js";import"./chunk-LWYM2VBV.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-IE6TOSKR.js";import"./chunk-N3BQIFVB.js";import"./chunk-JDUBBIMY.js";import"./chunk-LWYM2VBV.js";export{b as Withdraw,c as WithdrawAfter,d as WithdrawalPage,a as useCopyWithdrawal};
