@@ -116,7 +116,9 @@ func (s *State) PendingDeletions(deletedAt func(rotunda.UserID) time.Time) (pend
 
 // Needs reports whether the room has not applied a deletion yet. Unlike PendingDeletions, it does not read the whole state.
 func (s *State) Needs(c Forget) (needed bool) {
-	s.known(c.User, func(u rotunda.UserID, since time.Time) { needed = needed || u == c.User && s.deletionApplies(u, since, c.DeletedAt) })
+	s.known(c.User, func(u rotunda.UserID, since time.Time) {
+		needed = needed || u == c.User && s.deletionApplies(u, since, c.DeletedAt)
+	})
 	return needed
 }
 

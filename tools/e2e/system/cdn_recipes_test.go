@@ -64,7 +64,8 @@ push: {notifications: off}`)
 	}
 	works := func(cache string) {
 		doctorSays(cache, "collapses concurrent requests")
-		f.Run("nft", "add table inet busy; add chain inet busy in { type filter hook input priority 0; }; add rule inet busy in ip daddr 10.0.0.2 tcp flags syn drop")
+		f.Run("nft", `add table inet busy; add chain inet busy in { type filter hook input priority 0; };
+			add rule inet busy in ip daddr 10.0.0.2 tcp flags syn drop`)
 		defer f.Run("nft", "delete table inet busy")
 		if f.Command("timeout", "0.2", "bash", "-c", ": </dev/tcp/10.0.0.2/443").Run() == nil {
 			t.Fatal("the node still accepts connections")
