@@ -68,7 +68,8 @@ for d in "$1/release" "$1/previous"; do touch "$d/LICENSES.txt"; mv "$d/deploy/c
 	return l
 }
 
-// bootGuest starts the guest with a copy of the inputs. Its disk is discarded when the test ends.
+// bootGuest starts the guest with a copy of the inputs. Its disk is discarded when the test ends. The guest is always emulated, because some
+// virtual machines offer a KVM on which its kernel does not boot.
 //
 // QEMU 7.2 corrupts the flags when a SETA instruction causes a page fault. In quic-go's parser, that can end a link with
 // FRAME_ENCODING_ERROR. The nodes then reconnect at once.
@@ -79,7 +80,7 @@ func (l *lab) bootGuest() {
 	l.do("sh", "-euc", `printf %s "$2" >"$0/init"; mke2fs -q -t ext4 -d "$0" "$1" 2G; ip tuntap add guest mode tap; ip link set guest master hub up`,
 		l.inputs, disk, guestInit)
 	var console strings.Builder
-	qemu := exec.CommandContext(l.t.Context(), "qemu-system-x86_64", "-accel", "kvm", "-accel", "tcg", "-smp", "2", "-m", "4096", "-nographic", "-monitor", "none",
+	qemu := exec.CommandContext(l.t.Context(), "qemu-system-x86_64", "-accel", "tcg", "-smp", "2", "-m", "4096", "-nographic", "-monitor", "none",
 		"-nic", "tap,ifname=guest,script=no,downscript=no,model=virtio-net-pci", "-device", "virtio-rng-pci",
 		"-drive", "file=disk,format=raw,if=virtio,cache=unsafe,snapshot=on", "-drive", "file="+disk+",format=raw,if=virtio,cache=unsafe",
 		"-kernel", "vmlinuz", "-initrd", "initrd.img", "-append", "root=/dev/vda rw console=ttyS0 quiet mitigations=off net.ifnames=0 init=/init")
