@@ -154,6 +154,9 @@ func readCaptions(l *layoutChecker, ada *e2e.Caller, room string) {
 	l.until("sees the speaker and the label", `document.querySelector(".caption-name").textContent === "Ada:" && document.querySelector(".captions-head .captions-machine") !== null`, e2e.Patience)
 	l.press("Caption settings")
 	l.choose("Text size", "1.25")
+	postCaptions(ada, room, captionLine{ID: "behind-a-sheet", Lang: "ar", Text: captionArabic, Machine: true})
+	const relayed = `[...document.querySelectorAll("dialog .live-relay :lang(ar)")].some((e) => e.textContent === %q)`
+	l.until("announces the line inside the sheet, in its language", fmt.Sprintf(relayed, captionArabic), e2e.Patience)
 	l.closes()
 	l.picture("captions-arabic-in-english")
 }

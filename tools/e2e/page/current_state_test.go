@@ -105,6 +105,7 @@ func TestPageHostsControls(t *testing.T) {
 	host.holds(`(f => f?.title.value === "Storms" && f.description.value === "From another device.")(document.forms["edit-form"]?.elements)`)
 	e2e.NewCaller(t, node, "Fay").Call("POST", path+"/requests", `{}`, http.StatusOK, nil)
 	host.holds(`document.querySelector("dialog [aria-live]").textContent.includes("Fay")`) // the page's own live region is inert
+	host.keepsNames("an announcement in a sheet")
 	host.pressInDialog("Save")
 	host.holds(`document.querySelector("h1").textContent === "Storms"`)
 	host.press("Decline Fay")

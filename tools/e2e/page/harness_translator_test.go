@@ -12,7 +12,7 @@ import (
 var translatorScript string
 
 // translatedNames is a page script that lists the texts with a name of the tests' users that a translator would change. A title may have one.
-const translatedNames = `[...document.querySelectorAll("font > font")].map((e) => e.textContent).filter((text) => /\b(Ada|Bob|Cyd|Dee|Zoë)\b(?!'s room)/.test(text))`
+const translatedNames = `[...document.querySelectorAll("font > font")].map((e) => e.textContent).filter((text) => /\b(Ada|Bob|Cyd|Dee|Fay|Zoë)\b(?!'s room)/.test(text))`
 
 // keepsNames checks that the page protects the names on it from a translator, and shows none of the marks that find them.
 func (p *page) keepsNames(screen string) {
