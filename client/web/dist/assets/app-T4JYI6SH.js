@@ -1,0 +1,1 @@
+import"./chunk-43ZOUM43.js";

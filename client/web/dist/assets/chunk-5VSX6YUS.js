@@ -1,0 +1,1 @@
+import{j as e}from"./chunk-22BSFN5G.js";import{$ as t,Ja as n}from"./chunk-43ZOUM43.js";function a(r){try{return new Intl.DisplayNames([n],{type:"language"}).of(r)??r}catch{return r}}function s(r){return t(r,n)?a(r):e(r)}function c(r){let o=a(r).replace(/^./u,i=>i.toLocaleUpperCase(n));return o===e(r)?o:`${o} · ⁨${e(r)}⁩`}export{a,s as b,c};

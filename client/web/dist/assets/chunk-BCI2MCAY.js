@@ -1,1 +1,0 @@
-import{j as e}from"./chunk-XWYXFFLA.js";import{$ as t,Ja as n}from"./chunk-YOWDQRZQ.js";function a(r){try{return new Intl.DisplayNames([n],{type:"language"}).of(r)??r}catch{return r}}function s(r){return t(r,n)?a(r):e(r)}function c(r){let o=a(r).replace(/^./u,i=>i.toLocaleUpperCase(n));return o===e(r)?o:`${o} · ⁨${e(r)}⁩`}export{a,s as b,c};

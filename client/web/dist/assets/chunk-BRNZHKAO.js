@@ -1,1 +1,0 @@
-import{fb as e}from"./chunk-YOWDQRZQ.js";function r({kind:n,label:o,lead:c,change:t,...a}){return e("label",{class:"check",children:[e("input",{...n==="radio"?{type:"radio"}:{type:"checkbox",role:n==="switch"?n:void 0},...a,onChange:l=>t?.(l.currentTarget.checked)}),e("span",{children:[o,c&&e("small",{class:"soft",children:c})]})]})}export{r as a};

@@ -1,0 +1,1 @@
+import{Ga as t,Ha as n,Ia as o,Za as l,fb as e}from"./chunk-43ZOUM43.js";function i(){let p=l();return e("label",{class:"language",children:[e("span",{class:"hidden",children:n.language}),e("select",{value:o,onChange:a=>{p.speak(a.currentTarget.value)},children:Object.entries(t).map(([a,g])=>e("option",{value:a,lang:a,children:g},a))})]})}export{i as a};

@@ -1,1 +1,0 @@
-import{Ja as u}from"./chunk-YOWDQRZQ.js";var e=[["hour",3600],["minute",60],["second",1]];function a(t){let o=[],n=t;for(let[i,r]of e)n>=r&&o.push(new Intl.NumberFormat(u,{style:"unit",unit:i,unitDisplay:"long"}).format(Math.floor(n/r))),n%=r;return o.join(" ")}function l(t){return a(t<60?Math.max(1,Math.round(t)):60*Math.round(t/60))}export{a,l as b};

@@ -1,1 +1,0 @@
-import{Ha as n,fb as e}from"./chunk-YOWDQRZQ.js";function m({icon:o,label:t,disabled:i=!1,onClick:l}){return e("button",{type:"button",class:"plain",disabled:i,onClick:l,children:[o,t]})}function s({children:o}){return e("details",{class:"fold more-options",children:[e("summary",{children:n.create.more}),e("div",{class:"form",children:o})]})}export{m as a,s as b};

@@ -1,1 +1,0 @@
-import{fb as n}from"./chunk-YOWDQRZQ.js";function r({values:t,label:o}){return t.map(e=>n("option",{value:e,children:o(e)},e))}export{r as a};

@@ -1,0 +1,1 @@
+import{J as n,Ua as o,Va as e,Ya as s,Za as i,fb as p}from"./chunk-43ZOUM43.js";var f=72*36e5;function y({startsAt:a}){let t=i(),{user:l,expires:r,room:m}=n(s(t.state).identity?.token??""),u=Math.max(t.clock.now,Date.parse(a??"")||0);return!l.startsWith(o)||m!==""||r*1e3>u+f?null:p("p",{role:"status",children:e(r)})}export{y as a};

@@ -1,1 +1,0 @@
-import{O as n,b as r}from"./chunk-YOWDQRZQ.js";var t=new Map,T=()=>t.clear();n.add(T);function b(e,o){let[s]=r(o),[,a]=r({}),i=d=>{let f=Object.entries({...t.get(e),...d});t.set(e,Object.fromEntries(f.filter(([l,g])=>g!==s[l]))),a({})},c=()=>{t.delete(e),a({})};return[{...s,...t.get(e)},i,c]}export{b as a};

@@ -1,0 +1,1 @@
+import{Ya as i,Za as n,l as s}from"./chunk-43ZOUM43.js";function l(){return i(n().state).door?.publicUrl??location.origin}function d(r){let{door:t}=i(n().state),g=t?.publicUrl??t?.origins?.[r.origin??""]??location.origin;return(c={},u="")=>{let o=Object.entries(c).flatMap(([p,e])=>e?[`${p}=${e}`]:[]);return s(g,r.id)+u+(o.length>0?`#${o.join("&")}`:"")}}export{l as a,d as b};

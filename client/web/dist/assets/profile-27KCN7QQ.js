@@ -1,1 +1,0 @@
-import{d as a}from"./chunk-4BWKNVLS.js";import"./chunk-34X3TZGD.js";import"./chunk-IYKWQMLM.js";import"./chunk-YJOWGKRZ.js";import"./chunk-JQHRLKFT.js";import"./chunk-XFHRSN3I.js";import"./chunk-H4HIF7UY.js";import"./chunk-BRNZHKAO.js";import"./chunk-TZULQPNQ.js";import"./chunk-IRLXH2BY.js";import"./chunk-YOWDQRZQ.js";export{a as ProfileSheet};

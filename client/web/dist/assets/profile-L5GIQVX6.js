@@ -1,0 +1,1 @@
+import{d as a}from"./chunk-HSJ4M4T4.js";import"./chunk-ANTPVBKG.js";import"./chunk-LB2WCCQO.js";import"./chunk-YJOWGKRZ.js";import"./chunk-55XLG7FC.js";import"./chunk-542SSR2P.js";import"./chunk-H4HIF7UY.js";import"./chunk-TUWCBK4L.js";import"./chunk-YXGHWQ7C.js";import"./chunk-M6FYBX6B.js";import"./chunk-43ZOUM43.js";export{a as ProfileSheet};

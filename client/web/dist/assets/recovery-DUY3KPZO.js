@@ -1,0 +1,1 @@
+import{l as a,m as b,n as c,o as d,p as e}from"./chunk-55XLG7FC.js";import"./chunk-H4HIF7UY.js";import"./chunk-YXGHWQ7C.js";import"./chunk-43ZOUM43.js";export{c as RecoveryOffer,d as RecoverySheet,e as ReplacedLink,b as hasSavedLink,a as markUnsaved};

@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d,p as e}from"./chunk-JQHRLKFT.js";import"./chunk-H4HIF7UY.js";import"./chunk-TZULQPNQ.js";import"./chunk-YOWDQRZQ.js";export{c as RecoveryOffer,d as RecoverySheet,e as ReplacedLink,b as hasSavedLink,a as markUnsaved};

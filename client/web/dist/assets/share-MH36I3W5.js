@@ -1,0 +1,1 @@
+import{a,b,c,d}from"./chunk-ANTPVBKG.js";import"./chunk-LB2WCCQO.js";import"./chunk-YJOWGKRZ.js";import"./chunk-TUWCBK4L.js";import"./chunk-YXGHWQ7C.js";import"./chunk-43ZOUM43.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-34X3TZGD.js";import"./chunk-IYKWQMLM.js";import"./chunk-YJOWGKRZ.js";import"./chunk-BRNZHKAO.js";import"./chunk-TZULQPNQ.js";import"./chunk-YOWDQRZQ.js";export{c as Link,d as QR,a as ShareSheet,b as useSend};

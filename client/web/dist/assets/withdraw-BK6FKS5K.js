@@ -1,0 +1,1 @@
+import{a,b,c,d}from"./chunk-TOOPOSZJ.js";import"./chunk-YXGHWQ7C.js";import"./chunk-M6FYBX6B.js";import"./chunk-43ZOUM43.js";export{b as Withdraw,c as WithdrawAfter,d as WithdrawalPage,a as useCopyWithdrawal};

@@ -1,1 +1,0 @@
-import{a,b,c,d}from"./chunk-I6R2GQ7R.js";import"./chunk-TZULQPNQ.js";import"./chunk-IRLXH2BY.js";import"./chunk-YOWDQRZQ.js";export{b as Withdraw,c as WithdrawAfter,d as WithdrawalPage,a as useCopyWithdrawal};
