@@ -164,9 +164,11 @@ for (const [file] of outputs) if (file.endsWith(".js")) await replaceImports(pat
 // A CDN may tell browsers to keep a file for hours, so the embed names the version that matches it.
 const overflowVersion = createHash("sha256").update(await readFile(path.join(dist, "client/v1-overflow.js"))).digest("hex").slice(0, 8);
 await replaceImports(path.join(dist, "embed.js"), (name) => `/${name}?v=${overflowVersion}`);
-// Every listener of an app fetches v1.js, so it is worth a slower minifier.
+// Every listener fetches the page's first scripts or v1.js, so these are worth a slower minifier.
 const v1 = path.join(dist, "client/v1.js");
-await writeFile(v1, (await minify(await readFile(v1, "utf8"), { module: true })).code);
+for (const file of [v1, ...[...withImports(script)].map((each) => path.join(here, each))]) {
+  await writeFile(file, (await minify(await readFile(file, "utf8"), { module: true })).code);
+}
 // The model's own licence and that of its FFT are comments in the library's worklet.
 const suppressor = (file) => readFile(path.join(here, "node_modules/@sapphi-red/web-noise-suppressor", file));
 const notices = String(await suppressor("dist/gtcrn/workletProcessor.js")).match(/(?<=\/\*!\n).*?(?=\*\/)/gs);
