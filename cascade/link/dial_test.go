@@ -1,6 +1,7 @@
 package link_test
 
 import (
+	"context"
 	"errors"
 	"net/netip"
 	"testing"
@@ -15,8 +16,8 @@ import (
 	"rotunda/internal/network/memnet"
 )
 
-// dualStackPair starts two endpoints. It returns the dialing host, a function that dials, and the links that the other end accepts.
-func dualStackPair(t *testing.T, delay time.Duration) (*memnet.Host, func() *link.Link, chan *link.Link) {
+// dualStackEnds starts the endpoints a and b, both with revoked as their Config.Revoked. It returns a's host, a, and the links that b accepts.
+func dualStackEnds(t *testing.T, delay time.Duration, revoked func(rotunda.NodeID) bool) (*memnet.Host, *link.Endpoint, chan *link.Link) {
 	world, ca := memnet.New(memnet.Config{Delay: func(_, _ netip.Addr) time.Duration { return delay }}), certtest.NewCA()
 	end := func(id rotunda.NodeID, n string) (*memnet.Host, *link.Endpoint) {
 		h := world.AddHost(string(id), netip.MustParseAddr("192.0.2."+n))
@@ -25,7 +26,9 @@ func dualStackPair(t *testing.T, delay time.Duration) (*memnet.Host, func() *lin
 		if err != nil {
 			t.Fatal(err)
 		}
-		e, err := link.New(link.Config{Conn: conn, Self: peerauth.Identity{Region: "eu", ID: id}, Certificate: ca.Node("eu", id), Roots: ca.Roots(), Network: h})
+		e, err := link.New(link.Config{
+			Conn: conn, Self: peerauth.Identity{Region: "eu", ID: id}, Certificate: ca.Node("eu", id), Roots: ca.Roots(), Network: h, Revoked: revoked,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -36,6 +39,12 @@ func dualStackPair(t *testing.T, delay time.Duration) (*memnet.Host, func() *lin
 	_, b := end("b", "2")
 	accepted := make(chan *link.Link, 4)
 	go b.Run(t.Context(), func(l *link.Link) { accepted <- l })
+	return host, a, accepted
+}
+
+// dualStackPair starts two endpoints. It returns the dialing host, a function that dials, and the links that the other end accepts.
+func dualStackPair(t *testing.T, delay time.Duration) (*memnet.Host, func() *link.Link, chan *link.Link) {
+	host, a, accepted := dualStackEnds(t, delay, nil)
 	return host, func() *link.Link {
 		l, err := a.Dial(t.Context(), "b:1", peerauth.Identity{Region: "eu", ID: "b"})
 		if err != nil {
@@ -69,6 +78,30 @@ func TestOverlappingAttemptsMakeOneLink(t *testing.T) {
 			t.Errorf("the peer accepted %d links", len(accepted))
 		}
 	})
+}
+
+// A peer replaces its link with each one that it accepts, so it must not accept a dial that has failed at the other end.
+func TestPeerDoesNotAcceptACancelledDial(t *testing.T) {
+	for range 20 { // the order of goroutines varies
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			_, a, accepted := dualStackEnds(t, 10*time.Millisecond, func(rotunda.NodeID) bool {
+				cancel() // a checks b's certificate just before it completes the handshake
+				return false
+			})
+			_, err := a.Dial(ctx, "b:1", peerauth.Identity{Region: "eu", ID: "b"})
+			if ctx.Err() == nil {
+				t.Fatalf("the dial ended with %v before it was cancelled", err)
+			}
+			if time.Sleep(time.Second); (err == nil) != (len(accepted) == 1) {
+				t.Errorf("Dial returned %v, and the peer accepted %d links", err, len(accepted))
+			}
+			if a.TakeMistrust() {
+				t.Error("the cancelled dial counts as a refused certificate")
+			}
+		})
+	}
 }
 
 func TestLinkThatPassesOnlyHeartbeatsEnds(t *testing.T) {

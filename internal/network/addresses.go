@@ -76,7 +76,7 @@ func Race[C any](ctx context.Context, addrs []netip.AddrPort, dial func(context.
 	go func() {
 		defer close(done)
 		wait.Either(ctx, failed, time.After(attemptDelay))
-		if otherErr = ctx.Err(); otherErr != nil {
+		if otherErr = context.Cause(ctx); otherErr != nil {
 			return
 		}
 		if other, otherErr = Race(ctx, addrs[1:], dial, discard); otherErr == nil {
